@@ -327,8 +327,7 @@ mod tests {
                         tip.contains(&format!("tip: {name} calls it"))
                             || tip.contains(&format!("tip: {flag} is a flag of"))
                     };
-                    assert!(
-                        matches!(tips[..], [tip] if is_reason(tip)),
+                    std::assert_matches!(tips[..], [tip] if is_reason(tip),
                         "{name} {flag}: {text}"
                     );
                 }

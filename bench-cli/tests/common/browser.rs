@@ -3,10 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use test_helpers::skip::require;
 use assert_cmd::Command;
-
-
+use test_helpers::skip::require;
 
 /// Opens a page, and returns the DOM after its scripts have run, and the console messages.
 pub fn opened(chromium: &Path, url: &str) -> (String, Vec<String>) {

@@ -6,8 +6,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-
-
 /// Returns the program of a Go file, and builds it unless a test has done so.
 pub fn go_program(source: &Path) -> PathBuf {
     edited_go_program(source, &[])
@@ -21,7 +19,8 @@ pub fn edited_go_program(source: &Path, edits: &[(&str, &str)]) -> PathBuf {
         code = code.replace(old, new);
     }
     let version = Command::new("go").arg("version").output().unwrap().stdout;
-    built_once(env!("CARGO_TARGET_TMPDIR"),
+    built_once(
+        env!("CARGO_TARGET_TMPDIR"),
         source.file_stem().unwrap().to_str().unwrap(),
         (&code, version),
         |program| {

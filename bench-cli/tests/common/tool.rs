@@ -4,8 +4,6 @@ use test_helpers::skip::require;
 
 use std::process::{Command, Stdio};
 
-
-
 #[derive(Clone, Copy, Debug)]
 pub enum Tool {
     Python,

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use ::bench_harness;
-use test_helpers::props;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::csv_file;
 use bench_data::spec::names::plain_name;
@@ -16,6 +15,7 @@ use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::list;
 use bench_runner::options::value::ParameterValue;
 use proptest::prelude::*;
+use test_helpers::props;
 
 use crate::common;
 

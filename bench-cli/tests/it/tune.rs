@@ -366,8 +366,9 @@ fn slow_a_grid_too_large_for_memory_is_searched_and_sampled() {
         place.path(),
         &format!("tune {GRID} --limit 3e --budget 60 --runs 4 --out tuned -q"),
     );
-    assert!(
-        matches!(tuned.status.code(), Some(0 | 1)),
+    std::assert_matches!(
+        tuned.status.code(),
+        Some(0 | 1),
         "{}",
         common::stderr(&tuned)
     );

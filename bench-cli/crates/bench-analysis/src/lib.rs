@@ -79,5 +79,3 @@ pub use series::Series;
 pub use threshold::Threshold;
 pub use today::Today;
 pub use warning::Warning;
-
-

@@ -15,5 +15,3 @@ pub mod model;
 pub mod record;
 pub mod spec;
 pub mod stats;
-
-

@@ -459,10 +459,7 @@ mod tests {
             1,
         );
         assert_eq!(generator.step(Time::ZERO, true, false), Due::Operate);
-        assert!(matches!(
-            generator.step(Time::ZERO, true, true),
-            Due::Kill(_)
-        ));
+        std::assert_matches!(generator.step(Time::ZERO, true, true), Due::Kill(_));
         let mut idle = Generator::new(
             &Settings {
                 nemesis,

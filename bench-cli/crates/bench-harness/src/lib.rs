@@ -46,5 +46,3 @@ pub mod services;
 pub mod settings;
 pub mod verdict;
 pub mod workload;
-
-

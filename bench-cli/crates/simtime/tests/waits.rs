@@ -1,8 +1,6 @@
 //! Programs that wait in all the ways that there are.
 #![cfg(simulated)]
 
-
-
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::PathBuf;
 use std::process::Command;
@@ -14,14 +12,19 @@ const MS: u64 = 1_000_000;
 
 /// The program of `waits.c`.
 static WAITS: LazyLock<PathBuf> = LazyLock::new(|| {
-    test_helpers::once::built_once(env!("CARGO_TARGET_TMPDIR"), "waits", include_str!("waits.c"), |program| {
-        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/waits.c");
-        let built = Command::new("cc")
-            .args(["-O2", "-pthread", source, "-o"])
-            .arg(program)
-            .status();
-        assert!(built.expect("a C compiler").success());
-    })
+    test_helpers::once::built_once(
+        env!("CARGO_TARGET_TMPDIR"),
+        "waits",
+        include_str!("waits.c"),
+        |program| {
+            let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/waits.c");
+            let built = Command::new("cc")
+                .args(["-O2", "-pthread", source, "-o"])
+                .arg(program)
+                .status();
+            assert!(built.expect("a C compiler").success());
+        },
+    )
 });
 
 fn start(way: &str, seed: u64) -> Program {
@@ -102,8 +105,7 @@ fn every_way_to_wait_takes_simulated_time() {
 fn a_bounded_busy_wait_takes_the_time_that_it_waits_for() {
     let output = run(&mut start("busy-wait", 1), 200 * MS).expect("a simulated program");
     let lines = lines(&output);
-    assert!(
-        matches!(&*lines, [(50, _), (54..=56, tick)] if tick == "tick"),
+    std::assert_matches!(&*lines, [(50, _), (54..=56, tick)] if tick == "tick",
         "{lines:?}"
     );
 }
@@ -111,8 +113,7 @@ fn a_bounded_busy_wait_takes_the_time_that_it_waits_for() {
 #[test]
 fn slow_a_program_that_spins_without_a_system_call_is_not_simulated() {
     let error = run(&mut start("flag", 1), 2_000 * MS).expect_err("a spinning thread");
-    assert!(
-        matches!(&error, SimulationError::NotSimulated(text) if text.contains("without waiting")),
+    std::assert_matches!(&error, SimulationError::NotSimulated(text) if text.contains("without waiting"),
         "{error}"
     );
 }
@@ -161,8 +162,7 @@ fn a_cancelled_machine_stops_a_thread_that_computes() {
 #[test]
 fn slow_time_passes_for_a_program_that_is_never_idle() {
     let lines = lines(&run(&mut start("ping-pong", 1), 20 * MS).expect("a simulated program"));
-    assert!(
-        matches!(&*lines, [(5..=7, tick)] if tick == "tick"),
+    std::assert_matches!(&*lines, [(5..=7, tick)] if tick == "tick",
         "{lines:?}"
     );
 }
@@ -175,8 +175,7 @@ fn unsupported_calls_are_named() {
         ("io-uring", "it ends after calling io_uring_setup"),
     ] {
         let error = run(&mut start(way, 1), 100 * MS).expect_err(way);
-        assert!(
-            matches!(&error, SimulationError::NotSimulated(text) if text.starts_with(reason)),
+        std::assert_matches!(&error, SimulationError::NotSimulated(text) if text.starts_with(reason),
             "{error}"
         );
     }
@@ -201,8 +200,7 @@ fn output_may_be_longer_than_a_pipe() {
 fn processes_wait_for_their_children() {
     let output = run(&mut start("children", 1), 400 * MS).expect("a simulated program");
     let lines = lines(&output);
-    assert!(
-        matches!(&*lines, [(50, _), (150, tick), (300, _), (400, _)] if tick == "tick"),
+    std::assert_matches!(&*lines, [(50, _), (150, tick), (300, _), (400, _)] if tick == "tick",
         "{lines:?}"
     );
 }
@@ -260,8 +258,7 @@ fn a_program_can_be_killed_between_any_two_outputs() {
 #[test]
 fn a_program_that_cannot_run_is_an_error_of_its_own() {
     let error = Program::start(Command::new("/nowhere/node"), 0, 1, false).expect_err("no program");
-    assert!(
-        matches!(&error, SimulationError::Start(error) if error.kind() == std::io::ErrorKind::NotFound),
+    std::assert_matches!(&error, SimulationError::Start(error) if error.kind() == std::io::ErrorKind::NotFound,
         "{error}"
     );
 }

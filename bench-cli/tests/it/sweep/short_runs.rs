@@ -259,8 +259,9 @@ fn is_interrupted_in_start(project: &Project, command: &str, number: usize) -> b
         sent.elapsed() < Duration::from_secs(8),
         "{command}, start {number}"
     );
-    assert!(
-        matches!(status.code(), Some(130 | 143)),
+    std::assert_matches!(
+        status.code(),
+        Some(130 | 143),
         "{command}, start {number}: {status}"
     );
     let left = Command::new("pgrep")

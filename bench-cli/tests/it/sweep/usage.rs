@@ -121,7 +121,7 @@ fn common_mistakes_get_a_hint() {
             "{args:?}: {}",
             stderr(&output)
         );
-        assert!(matches!(output.status.code(), Some(1 | 2)), "{args:?}");
+        std::assert_matches!(output.status.code(), Some(1 | 2), "{args:?}");
     }
 }
 

@@ -581,10 +581,7 @@ fn unmet_names_the_settings_that_unmet_anywhere_fails_on() {
         &held_to(&two_networks(), "unmet-anywhere"),
         "fail: the limits are not met:\n  no configuration meets max < 350 ms with ",
     );
-    assert!(matches!(
-        held_to(&steady("new"), "unmet-anywhere"),
-        Gate::Pass(_)
-    ));
+    std::assert_matches!(held_to(&steady("new"), "unmet-anywhere"), Gate::Pass(_));
 }
 
 #[test]
@@ -595,8 +592,9 @@ fn a_missing_limited_metric_leaves_unmet_undecided() {
         .iter_mut()
         .for_each(|record| record.stable_mut().max = None);
     for condition in ["unmet", "unmet-anywhere"] {
-        assert!(
-            matches!(held_to(&sweep, condition), Gate::Undecided(_)),
+        std::assert_matches!(
+            held_to(&sweep, condition),
+            Gate::Undecided(_),
             "{condition}"
         );
     }
@@ -613,7 +611,7 @@ fn a_heading_means_what_the_table_shows_in_every_workload() {
         record.run.settings.workload = bench_harness::settings::WorkloadKind::Echo;
         record.metrics_mut().stable = None;
     }
-    assert!(matches!(held_to(&echo, "max > 500"), Gate::Pass(_)));
+    std::assert_matches!(held_to(&echo, "max > 500"), Gate::Pass(_));
     assert_says(
         &held_to(&echo, "Max > 3"),
         "fail: max > 3 is true:…max is 4 ms in hub at 100 ms (median of 3 runs)",

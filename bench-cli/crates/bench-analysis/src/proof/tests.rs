@@ -91,16 +91,13 @@ fn a_proof_needs_both_kinds_of_partitions() {
     let mut sweep = proven();
     let other = row(500, Status::Ok);
     for partition_kind in PartitionKind::ALL {
-        assert!(matches!(
-            proof_at(&sweep, &other),
-            ProofResult::LacksPartitions
-        ));
+        std::assert_matches!(proof_at(&sweep, &other), ProofResult::LacksPartitions);
         sweep.add(
             Purpose::Partitions,
             [partitioned(partition_kind, other.clone())],
         );
     }
-    assert!(matches!(proof_at(&sweep, &other), ProofResult::Proven));
+    std::assert_matches!(proof_at(&sweep, &other), ProofResult::Proven);
 }
 
 #[test]
@@ -281,10 +278,10 @@ fn a_broken_parameter_is_rejected_at_every_timeout_and_a_broken_node_with_every_
         .with(|record| record.run.seed = failed.run.seed);
     sweep.add_row(failed);
     sweep.add(Purpose::Control, [control]);
-    assert!(matches!(
+    std::assert_matches!(
         proof_at(&sweep, &with_fanout(1, 900, Status::Ok)),
         ProofResult::Rejected(_)
-    ));
+    );
 
     let lucky = with_fanout(8, OWN_MS, Status::Ok);
     sweep.add_row(lucky.clone());

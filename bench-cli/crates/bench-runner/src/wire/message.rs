@@ -8,13 +8,13 @@ use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 
-use core::fmt::NumBuffer;
 use bench_harness::address::NodeId;
 use bench_harness::edn::Value;
 use bench_harness::history::Element;
 use bench_harness::json::{NotJson, Object, first_value, may_be_too_deep, quoted, to_edn};
 use bench_harness::network::traffic::compact_len;
 use bench_harness::payload::{Call, Payload, WorkloadReply, short};
+use core::fmt::NumBuffer;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
@@ -308,10 +308,10 @@ mod tests {
                 text: Value::Nil
             }
         );
-        assert!(matches!(
+        std::assert_matches!(
             reply(r#"{"type":"read_ok","messages":[1]}"#),
             WorkloadReply::Body(_)
-        ));
+        );
     }
 
     #[test]

@@ -1,7 +1,5 @@
 //! Builds the programs that tests run.
 
-
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;

@@ -543,11 +543,9 @@ fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
         "{} of {made}",
         first.runs_after
     );
-    assert!(
-        matches!(
-            first.missing[..],
-            [UnfinishedStep::Search, UnfinishedStep::Listed(_)]
-        ),
+    std::assert_matches!(
+        first.missing[..],
+        [UnfinishedStep::Search, UnfinishedStep::Listed(_)],
         "{:?}",
         first.missing
     );

@@ -428,8 +428,9 @@ mod tests {
             (b"\xE2\x05\xC3\xA9\xED\xA0\xBD\xDD\xED\xB8\x80", "\"é😀\""),
         ] {
             assert_eq!(json(bytes).unwrap(), expected);
-            assert!(
-                matches!(json(&bytes[..bytes.len() - 1]), Err(Error::Cut)),
+            std::assert_matches!(
+                json(&bytes[..bytes.len() - 1]),
+                Err(Error::Cut),
                 "{expected}"
             );
         }
@@ -437,18 +438,15 @@ mod tests {
 
     #[test]
     fn few_bytes_cannot_exhaust_the_stack_or_the_memory() {
-        assert!(matches!(json(&[0xE5; 100_000]), Err(Error::Unknown)));
-        assert!(matches!(json(b"\xCD\x80"), Err(Error::Unknown)));
-        assert!(matches!(
-            json(b"\xE3\xF8\x7F\0\0\0\0\0\0\0"),
-            Err(Error::TooLarge)
-        ));
+        std::assert_matches!(json(&[0xE5; 100_000]), Err(Error::Unknown));
+        std::assert_matches!(json(b"\xCD\x80"), Err(Error::Unknown));
+        std::assert_matches!(json(b"\xE3\xF8\x7F\0\0\0\0\0\0\0"), Err(Error::TooLarge));
         // Each entry of the cache holds the one before it twice.
         let doubling = (0x80..0x9F).flat_map(|entry| [PUT_CACHED, 0xE6, entry, entry]);
         let bytes: Vec<u8> = [CLOSED_LIST, PUT_CACHED, 0]
             .into_iter()
             .chain(doubling)
             .collect();
-        assert!(matches!(json(&bytes), Err(Error::TooLarge)));
+        std::assert_matches!(json(&bytes), Err(Error::TooLarge));
     }
 }

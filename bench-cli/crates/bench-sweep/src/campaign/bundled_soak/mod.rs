@@ -229,8 +229,9 @@ mod tests {
     fn nodes_without_a_log_lose_what_they_acknowledged() {
         for strategy in StrategyKind::ALL {
             let (_, failure) = first_failure(Storage::Memory, &[strategy]).expect("lost values");
-            assert!(
-                matches!(failure, CaseFailure::Lost { .. } | CaseFailure::Late { .. }),
+            std::assert_matches!(
+                failure,
+                CaseFailure::Lost { .. } | CaseFailure::Late { .. },
                 "{strategy:?}: {failure}"
             );
         }
@@ -268,13 +269,15 @@ mod tests {
             ..case.unwrap()
         };
         let failure = case.check().unwrap_err();
-        assert!(
-            matches!(failure, CaseFailure::OverBudget { budget: 0, .. }),
+        std::assert_matches!(
+            failure,
+            CaseFailure::OverBudget { budget: 0, .. },
             "{failure}"
         );
         let (reduced, failure) = reduce(&case, &failure);
-        assert!(
-            matches!(failure, CaseFailure::OverBudget { budget: 0, .. }),
+        std::assert_matches!(
+            failure,
+            CaseFailure::OverBudget { budget: 0, .. },
             "{failure}"
         );
         assert_eq!(reduced.settings.node_count, 2, "{reduced:?}");

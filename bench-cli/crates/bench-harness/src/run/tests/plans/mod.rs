@@ -325,11 +325,7 @@ fn message_faults_spare_clients_and_only_delay_services() {
             .collect::<Vec<_>>(),
         [5]
     );
-    assert!(
-        matches!(cluster.served[..], [510..530]),
-        "{:?}",
-        cluster.served
-    );
+    std::assert_matches!(cluster.served[..], [510..530], "{:?}", cluster.served);
 }
 
 #[test]

@@ -127,7 +127,7 @@ impl Events for Log {
         match event {
             Event::Started(index, _) => self.lines.push(format!("start {index}")),
             Event::Entered(_, phase) => {
-                assert!(matches!(phase, Phase::Operations | Phase::Recovery))
+                std::assert_matches!(phase, Phase::Operations | Phase::Recovery)
             }
             Event::Abandoned(index) => self.lines.push(format!("abandon {index}")),
             Event::Paced(jobs, why) => {
