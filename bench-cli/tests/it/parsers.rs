@@ -24,7 +24,7 @@ fn fixture(name: &str) -> String {
 }
 
 /// Replaces or inserts a few characters of a text, or truncates it.
-fn damaged(text: String) -> impl Strategy<ParameterValue = String> {
+fn damaged(text: String) -> impl Strategy<Value = String> {
     let edit = (any::<prop::sample::Index>(), 0..3_usize, any::<char>());
     prop::collection::vec(edit, 1..5).prop_map(move |edits| {
         let mut characters: Vec<char> = text.chars().collect();
@@ -106,7 +106,7 @@ proptest! {
 }
 
 /// Generates lines that resemble messages, and random bytes.
-fn any_line() -> impl Strategy<ParameterValue = Vec<u8>> {
+fn any_line() -> impl Strategy<Value = Vec<u8>> {
     let field = "(\"(type|msg_id|in_reply_to|message|node_id|node_ids|values|seq|ack|messages)\":\
                  (null|-?[0-9]{1,20}(\\.5)?|\"(init|read|broadcast|topology|n0|é)\"|\\[\\]|\\[\"n0\",\"n1\"\\]|\\{\\}),?){0,5}";
     let message = ("(c1|n0|n1|)", field).prop_map(|(src, fields)| {

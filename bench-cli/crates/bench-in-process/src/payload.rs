@@ -5,7 +5,7 @@ use bench_harness::edn::Value as Edn;
 use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
 use bench_harness::json;
 use bench_harness::json::Object;
-use bench_harness::payload::{Call, Payload, WorkloadReply as Answer};
+use bench_harness::payload::{Call, Payload, WorkloadReply};
 use bench_runner::routes::Tracer;
 use node::{PeerMessage, Reply, Time, Value};
 use serde_json::{Value as Json, json};
@@ -19,7 +19,7 @@ pub(super) enum TypedBody {
     Request { request: node::Request, msg_id: u64 },
     /// A node's reply to a client. It holds either an error or, for a read, the values that were read.
     Reply {
-        reply: Result<Option<ReadValue>, Box<Answer>>,
+        reply: Result<Option<ReadValue>, Box<WorkloadReply>>,
         in_reply_to: u64,
     },
     /// From one node to another.
@@ -38,7 +38,7 @@ impl TypedBody {
             })),
             Reply::Error { code, text } => {
                 let (code, text) = (Some(i64::from(code.number())), Edn::Str(text.into_owned()));
-                Err(Box::new(Answer::Error { code, text }))
+                Err(Box::new(WorkloadReply::Error { code, text }))
             }
             Reply::InitOk | Reply::TopologyOk | Reply::BroadcastOk => Ok(None),
         };
@@ -125,7 +125,7 @@ impl TypedBody {
             TypedBody::Reply {
                 reply: Err(error), ..
             } => match **error {
-                Answer::Error {
+                WorkloadReply::Error {
                     code: Some(code), ..
                 } => format!(r#"{{"type":"error","code":{code}}}"#),
                 _ => r#"{"type":"error"}"#.to_owned(),
@@ -160,11 +160,11 @@ impl Payload for TypedBody {
         }
     }
 
-    fn reply(self) -> Answer {
+    fn reply(self) -> WorkloadReply {
         match self {
             TypedBody::Reply {
                 reply: Ok(read), ..
-            } => Answer::Done(read.map(OpValue::Read)),
+            } => WorkloadReply::Done(read.map(OpValue::Read)),
             TypedBody::Reply {
                 reply: Err(error), ..
             } => *error,

@@ -36,7 +36,7 @@ struct Configuration {
     is_correct_with_partitions: Option<bool>,
 }
 
-fn configuration() -> impl Strategy<ParameterValue = Configuration> {
+fn configuration() -> impl Strategy<Value = Configuration> {
     // Challenge 3e allows 2000 ms.
     let max_ms = prop_oneof![12 => 1100..1110_u64, 2 => 1900..2100_u64, 1 => 3000..3010_u64];
     let run = prop::option::weighted(0.98, max_ms);

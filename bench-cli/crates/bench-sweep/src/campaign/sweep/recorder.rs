@@ -17,7 +17,7 @@ use bench_runner::options::node::NodeCommand;
 use bench_runner::output::private::for_sharing;
 use bench_runner::page::{self, RunPage};
 use bench_runner::store::node_logs;
-use bench_runner::store::verdict::{StoredOutcome as RunOutcome, StoredVerdict};
+use bench_runner::store::verdict::{StoredOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
@@ -318,10 +318,11 @@ impl<O: Observer> Recorder<'_, O> {
 fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<()> {
     let store = latest_store(directory);
     // A sweep demands more of a run than `test`, which has written the page.
-    if store.join(page::FILE).exists() && StoredVerdict::read(&store).outcome == RunOutcome::Passed
+    if store.join(page::FILE).exists()
+        && StoredVerdict::read(&store).outcome == StoredOutcome::Passed
     {
         let verdict = StoredVerdict {
-            outcome: RunOutcome::Failed,
+            outcome: StoredOutcome::Failed,
             sentence: format!("Run failed: {}", record.measured.reason),
         };
         verdict.replace_in(&store)?;

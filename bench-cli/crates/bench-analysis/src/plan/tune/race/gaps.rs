@@ -1,6 +1,5 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
-use bench_data::record::Metric;
 use bench_runner::options::list::Choice;
 
 use super::{MIN_DIFFERENCE, Race};
