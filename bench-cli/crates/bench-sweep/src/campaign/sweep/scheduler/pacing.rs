@@ -317,8 +317,16 @@ impl Pacing {
         }
 
         let most = self.jobs.most.get().min(self.free_memory_slots(active));
-        let mut positions = usage.pack(next.iter().copied());
-        positions.truncate(most);
+        let mut candidates: Vec<usize> = (0..next.len()).collect();
+        if self.start == Start::Together {
+            // The cheapest runs join the first, since expensive runs that only just fit are often late.
+            let cost = |position: usize| usage.cores_of(next[position]).unwrap_or(f64::INFINITY);
+            candidates[1..].sort_by(|&a, &b| cost(a).total_cmp(&cost(b)));
+        }
+        let packed = usage.pack(candidates.iter().map(|&position| next[position]));
+        let mut positions =
+            Vec::from_iter(packed.into_iter().take(most).map(|index| candidates[index]));
+        positions.sort_unstable();
 
         let mut size = positions.len();
         let limit = if size == next.len() {

@@ -644,3 +644,13 @@ fn a_slow_launch_limits_a_group_unless_its_size_is_given() {
     );
     assert_eq!(most(eight, 3000), 8);
 }
+
+#[test]
+fn the_cheapest_run_joins_an_expensive_one_under_maelstrom() {
+    let mut pacing = Pacing::for_maelstrom(NonZeroUsize::new(2).unwrap(), Memory::new(32 << 30));
+    let runs = [10, 20, 2000, 500].map(run_at);
+    for (run, cores) in runs.iter().zip([1.0, 0.9, 0.5, 0.6]) {
+        pacing.count_usage(run, cores);
+    }
+    assert_eq!(pacing.fill_group(&runs.each_ref(), 0).positions, [0, 2]);
+}
