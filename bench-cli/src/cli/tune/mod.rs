@@ -231,13 +231,15 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         artifacts::remove(&directory)?;
     }
     if options.stop.current() != Stop::No {
-        live::write(
-            &stored,
-            &stored.runs_in_brief()?,
-            Today::UNCHANGED,
-            &args.limits,
-            false,
-        )?;
+        if directory.join(CSV_FILE).exists() {
+            live::write(
+                &stored,
+                &stored.runs_in_brief()?,
+                Today::UNCHANGED,
+                &args.limits,
+                false,
+            )?;
+        }
         errln!(
             "interrupted; finished runs are saved; to resume:\n  {}",
             commands.resume.render(Reader::User)

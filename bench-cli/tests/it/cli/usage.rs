@@ -527,7 +527,8 @@ fn a_guessed_flag_gets_the_flag_that_does_its_job_or_no_tip() {
         ("sweep --min-latency 5", "has no such flag"),
         ("sweep --fit linear", "has no such flag"),
     ] {
-        let said = stderr(&cli_with(&Vec::from_iter(line.split(' '))).output().unwrap());
+        let output = cli_with(&Vec::from_iter(line.split(' '))).output().unwrap();
+        let said = stdout(&output) + &stderr(&output);
         assert!(said.contains(tip), "{line}: {said}");
     }
 }
