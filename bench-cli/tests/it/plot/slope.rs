@@ -263,7 +263,7 @@ fn a_range_that_leaves_too_few_runs_is_named_with_the_flag_that_clears_it() {
 #[test]
 fn slow_longer_runs_are_no_new_version() {
     let place = Place::new();
-    program(&place.path("node"), "#!/bin/sh\nexec cat\n");
+    program(&place.path("node"), "#!/bin/sh\nexec true\n");
     let sweep = |seconds: &str| {
         let mut command = place.bench(&["sweep", "--maelstrom"]);
         command.arg(fake()).env("PATH", tools());

@@ -98,7 +98,7 @@ impl Folder {
     pub fn new(node: Node, seed: u32) -> Folder {
         let place = Place::new();
         program(&place.path("maelstrom"), MAELSTROM);
-        program(&place.path("node"), "#!/bin/sh\nexec cat\n");
+        program(&place.path("node"), "#!/bin/sh\nexec true\n");
         Folder {
             place,
             node,
@@ -423,7 +423,7 @@ impl Folder {
             Change::Edit => {
                 program(
                     &self.place.path("node"),
-                    &format!("#!/bin/sh\nexec cat # {}\n", self.new_values),
+                    &format!("#!/bin/sh\nexec true # {}\n", self.new_values),
                 );
                 format!("--node-env FANOUT={}", self.new_values)
             }
