@@ -45,7 +45,7 @@ TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
 tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its published table
 	$(QUICK) sweep --out $(TUTORIAL) --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --challenge 3e --seed 1 $(SWEEP_FLAGS)
 	@# The published table was fitted over all timeouts. Only the two fits and the figure's path are shown here.
-	@said=$$($(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --fit-range .. --plot trade-off --y median,max,msgs -o $(TUTORIAL)/tutorial.png \
+	@said=$$($(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --fit-range .. --plot trade-off --y median,max -o $(TUTORIAL)/tutorial.png \
 		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)" 2>&1) || { echo "$$said" >&2; exit 1; }; \
 		echo; echo "$$said" | sed -n '/^ series /,/^Latency in ms/p; /^warning/p; /^drew /p'
 
