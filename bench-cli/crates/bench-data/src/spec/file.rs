@@ -63,7 +63,7 @@ pub struct SpecFile {
     pub limits: Vec<Limits>,
 }
 
-/// The keys of `sweep.toml`. Those that [`SpecFile`] lacks are read by [`Description`].
+/// The keys of `sweep.toml`. Those that [`SpecFile`] lacks are read by [`super::description::Description`].
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Keys {
