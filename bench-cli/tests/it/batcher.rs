@@ -122,8 +122,9 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         .unwrap();
     let designs = stdout(&designs);
     assert!(
-        designs.lines().filter(|line| line.starts_with('|')).count() == 4
-            && designs.contains("| no batching |"),
+        designs.lines().filter(|line| line.starts_with('|')).count() == 3
+            && designs.contains("| none passes | 300 ms, ")
+            && designs.contains("‡: a forecast"),
         "{designs}"
     );
     assert!(
