@@ -52,8 +52,8 @@ fn slow_the_pages_of_each_command_have_no_dead_link() {
         "50,100,200",
         "--runs",
         "1",
-        "--name",
-        "real",
+        "--out",
+        "results/real",
     ]);
     under_maelstrom.env("FAKE_50", "crash").output().unwrap();
     fs::create_dir(place.path("logs")).unwrap();
@@ -86,7 +86,7 @@ fn slow_the_pages_of_each_command_have_no_dead_link() {
         (format!("test -w broadcast --bin {node} {SMALL}"), 0),
         (
             "test -w echo --node-count 1 --bin /usr/bin/false".to_owned(),
-            1,
+            255,
         ),
     ] {
         says(&place, &command, code, "");
