@@ -75,7 +75,7 @@ function hasTogether(json, key, value) {
     ([name, part], place) =>
       (namesKey(name, key) && has(part, value)) ||
       (mayHaveKey &&
-        !isObject(part) &&
+        (isKafka ? typeof part === "string" : !isObject(part)) &&
         namesKey(plain(part), key) &&
         parts.some(([, other], i) => i !== place && has(other, value))) ||
       hasTogether(part, key, value),
