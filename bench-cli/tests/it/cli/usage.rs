@@ -528,7 +528,8 @@ fn a_guessed_flag_gets_the_flag_that_does_its_job_or_no_tip() {
         ("sweep --fit linear", "has no such flag"),
     ] {
         let output = cli_with(&Vec::from_iter(line.split(' '))).output().unwrap();
-        let said = stdout(&output) + &stderr(&output);
+        // A tip that begins with "bench-cli test" is no command.
+        let said = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
         assert!(said.contains(tip), "{line}: {said}");
     }
 }

@@ -155,7 +155,7 @@ fn tip(command: &Command, flag: &str) -> Option<String> {
 fn known_guess(command: &Command, flag: &str) -> Option<String> {
     let of_command = GUESSES_OF_COMMANDS
         .iter()
-        .filter(|(name, ..)| *name == command.get_name())
+        .filter(|(name, ..)| command.get_name().ends_with(name))
         .map(|&(_, guesses, own)| (guesses, own, ""));
     of_command
         .chain(GUESSES.iter().copied())
