@@ -24,7 +24,7 @@ use crate::sentences::equation;
 /// Pixels by which a marker is larger than the one that lies on it.
 const OPEN_MARKER_STEP: f64 = 2.4;
 /// Further rings are a third as wide, so that the outermost stays clear of an axis's labels.
-const WIDE_RINGS: u32 = 4;
+const WIDE_RINGS: u32 = 2;
 
 /// Labels stay this many pixels away from the centre of the cross for a failed run.
 const CROSS_CLEARANCE: f64 = 7.0;
