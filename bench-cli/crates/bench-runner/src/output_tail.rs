@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::error_line::{self, LineKind};
-use crate::options::jvm;
+use crate::options::jit;
 use crate::quote::{MAX_QUOTED_CHARS, quote, without_colours};
 use crate::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
 use crate::wire::breach::Breach;
@@ -155,7 +155,7 @@ pub(crate) struct LastLines {
 impl LastLines {
     /// Adds a line without its colours. One above [`KEPT_BYTES`] loses its middle.
     pub(crate) fn push(&mut self, line: &str) {
-        if jvm::is_note_on_quick_jit(line) {
+        if jit::is_note_on_our_options(line) {
             return;
         }
         let mut shown = std::mem::take(&mut self.spare);

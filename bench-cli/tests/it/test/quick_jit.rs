@@ -1,4 +1,4 @@
-//! A simulated JVM gets its quick compiler only. Plans and rows from before that choice replay without it.
+//! In simulated time, the JVM and .NET get their quick compilers only. Plans and rows from before that choice replay without it.
 #![cfg(simulated)]
 
 use std::fs;
@@ -10,9 +10,9 @@ use crate::common::scripts::write_python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, records, stderr, write_csv};
 
-/// An echo node that logs the options that `java` would pick up.
+/// An echo node that logs the options that `java` and `dotnet` would pick up.
 const NODE: &str = r#"import os
-print(os.environ.get("JDK_JAVA_OPTIONS"), file=sys.stderr, flush=True)
+print(os.environ.get("JDK_JAVA_OPTIONS"), os.environ.get("DOTNET_TC_CallCounting"), file=sys.stderr, flush=True)
 for line in sys.stdin:
     m = json.loads(line); b = m["body"]
     reply = {"type": b["type"] + "_ok", "in_reply_to": b["msg_id"], "echo": b.get("echo")}
@@ -35,9 +35,17 @@ fn a_plan_has_the_quick_compiler_only_if_it_says_so() {
     let is_quick = |flags: &str| {
         run(&place, &format!("test {flags}"));
         let log = fs::read_to_string(place.path("store/latest/node-logs/n0.log")).unwrap();
-        log.contains("-XX:TieredStopAtLevel=1")
+        let is_quick = log.contains("-XX:TieredStopAtLevel=1");
+        assert!(
+            log.contains(if is_quick { " 0\n" } else { "None None\n" }),
+            "{log}"
+        );
+        is_quick
     };
     assert!(is_quick(FLAGS));
+    assert!(!is_quick(&format!(
+        "{FLAGS} --node-env BENCH_CLI_JIT=default"
+    )));
 
     for (option, expected) in [("", false), ("option quick-jit\n", true)] {
         let plan = format!("test {FLAGS}\n{option}0ms client 0 echo \"a\"\n");
@@ -66,6 +74,6 @@ fn the_command_that_repeats_a_row_of_0_2_keeps_the_default_compilers() {
         .iter()
         .map(|row| runs.test_command(row).unwrap().render(Reader::Anyone));
     let has_variable =
-        Vec::from_iter(commands.map(|command| command.contains("JDK_JAVA_OPTIONS=")));
+        Vec::from_iter(commands.map(|command| command.contains("BENCH_CLI_JIT=default")));
     assert_eq!(has_variable, [true, false]);
 }

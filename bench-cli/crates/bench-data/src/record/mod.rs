@@ -51,7 +51,7 @@ use bench_runner::judge::{
     Cause, Circumstance, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
 };
 use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::options::jvm;
+use bench_runner::options::jit::DEFAULT_JIT;
 use bench_runner::routes::{Routes, RoutesResult};
 use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
@@ -69,8 +69,8 @@ pub use self::limits_label::stored_label;
 pub use self::load::Load;
 pub use self::metric::{Metric, Shape};
 pub use self::revision::with_node_revision;
-use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
+use crate::spec::{Node, RunSpec};
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]
@@ -324,13 +324,13 @@ impl RunRecord {
         self.metrics()?.failed_share()
     }
 
-    /// Returns the variable that a repetition of this run needs, if its release gave a simulated JVM its defaults.
+    /// Returns the variable that a repetition of this run needs, if its release left the JVM and .NET their defaults.
     pub fn former_jit(&self) -> Option<(String, String)> {
         let version = &self.measured.bench_version;
         let is_former = version.starts_with("0.1.") || version.starts_with("0.2.");
-        let (name, value) = jvm::default_jit();
-        let has_own = self.run.env.iter().any(|(own, _)| *own == name);
-        (is_former && self.is_simulated() && !has_own).then_some((name, value))
+        let (name, value) = DEFAULT_JIT;
+        let may_have_jit = self.is_simulated() && self.run.node != Node::Bundled;
+        (is_former && may_have_jit).then(|| (name.to_owned(), value.to_owned()))
     }
 
     /// Returns whether values were missing at the end of the run.

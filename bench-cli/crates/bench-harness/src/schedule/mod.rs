@@ -90,7 +90,7 @@ pub enum PlanOption {
     StableRestarts,
     /// A Go node blocks in its reads, as in real time. Another thread then runs its timers while the reader is stalled.
     BlockingStdin,
-    /// A JVM uses only its quick compiler, as in a run without a plan.
+    /// The JVM and .NET use only their quick compilers, as in a run without a plan.
     QuickJit,
 }
 

@@ -10,6 +10,7 @@ pub mod batcher;
 pub mod command_line;
 pub mod durations;
 pub mod engine;
+pub mod jit;
 pub mod jvm;
 pub mod list;
 pub(crate) mod maelstrom;

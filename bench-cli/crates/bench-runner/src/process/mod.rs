@@ -33,7 +33,7 @@ use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
 use crate::error::RunError;
 use crate::options::batcher;
-use crate::options::jvm;
+use crate::options::jit;
 use crate::options::node::NodeCommand;
 use crate::options::secrets;
 use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
@@ -170,7 +170,7 @@ impl NodeProcess {
                     for name in SHELL_STATE {
                         command.env_remove(name);
                     }
-                    jvm::choose_jit(&mut command, start.wants_quick_jit);
+                    jit::choose(&mut command, start.wants_quick_jit);
                     if batched.is_some() {
                         start.machine.add_relay(program, bin);
                     }

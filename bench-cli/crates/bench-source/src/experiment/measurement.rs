@@ -28,10 +28,6 @@ const SEED: u64 = 1;
 /// Added to latencies, so that a change from 1 ms to 2 ms is no effect.
 const LATENCY_FLOOR_MS: f64 = 20.0;
 
-/// Variables that reduce JIT compilation, which does not pay off in a run of a few seconds. They change the figures
-/// slightly, as another seed would.
-const QUICK_START: [(&str, &str); 1] = [("DOTNET_TC_CallCounting", "0")];
-
 /// How msgs/op and the stable latency differ between two runs, as logarithms of ratios.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Cost {
@@ -317,7 +313,6 @@ impl Source {
         // This has no effect on the trials that share the cores in a pool of threads.
         std::fs::write(folder.path().join(budget::ALL_CORES_FILE), "")?;
 
-        let node = with_quick_start(node);
         let config = TestConfig {
             seed,
             ..TestConfig::silent(node, settings.clone(), clock, folder.path().to_owned())
@@ -357,14 +352,4 @@ fn log_with_floor(latency_ms: u64) -> f64 {
 fn max_messages(settings: &Settings) -> u64 {
     let operations = settings.rate * settings.time_limit.as_secs_f64();
     budget::MIN_MESSAGES.max((early_count::FLOOD_MSGS_PER_OP * operations) as u64)
-}
-
-/// Adds the variables of [`QUICK_START`] that the user has not set.
-fn with_quick_start(mut node: NodeCommand) -> NodeCommand {
-    for (name, value) in QUICK_START {
-        if std::env::var_os(name).is_none() && node.env.iter().all(|(set, _)| set != name) {
-            node.env.push((name.to_owned(), value.to_owned()));
-        }
-    }
-    node
 }
