@@ -1,17 +1,20 @@
 //! Gives our first build of a Cargo project the dependencies that the user has already compiled.
 //!
-//! Cargo's fingerprints decide what it uses of them. The project's own crates are always built again, since their
-//! copies are newer than anything here.
+//! Cargo's fingerprints decide what it uses of them. The project's own crates are always built again, since
+//! everything here is backdated.
 
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 /// The folders of a profile that hold compiled dependencies, in any version of Cargo.
 const FOLDERS: [&str; 3] = [".fingerprint", "build", "deps"];
 /// A larger build is mostly that of other members of its workspace, or of earlier compilers.
 const MAX_BYTES: u64 = 2 << 30;
+/// Makes the user's build older than our copy of the sources, even if an earlier command has made that copy. The user
+/// may have built another branch since.
+const BACKDATING: Duration = Duration::from_hours(10 * 365 * 24);
 
 /// Creates the profile's folder `ours` from the user's, unless it exists.
 ///
@@ -35,7 +38,7 @@ pub(super) fn copy_dependencies(users: &Path, ours: &Path) -> io::Result<()> {
     fs::rename(draft.path(), ours)
 }
 
-/// Copies files with their times, by which Cargo tells what is fresh. Takes their size from `room`.
+/// Copies files with the order of their times, by which Cargo tells what is fresh. Takes their size from `room`.
 fn copy_folder(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
     fs::create_dir(to)?;
     for entry in fs::read_dir(from)? {
@@ -58,7 +61,7 @@ fn copy_folder(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
             .checked_sub(metadata.len())
             .ok_or(io::ErrorKind::FileTooLarge)?;
         fs::copy(entry.path(), &copy)?;
-        File::open(&copy)?.set_modified(modified)?;
+        File::open(&copy)?.set_modified(modified - BACKDATING)?;
     }
     Ok(())
 }
@@ -66,7 +69,6 @@ fn copy_folder(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use std::path::PathBuf;
-    use std::time::Duration;
 
     use super::*;
 
@@ -84,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn dependencies_keep_their_times_and_are_copied_once() {
+    fn dependencies_are_backdated_and_copied_once() {
         let modified = SystemTime::UNIX_EPOCH + Duration::from_hours(400_000);
         let (users, ours) = built(modified);
         copy_dependencies(users.path(), &ours).unwrap();
@@ -94,7 +96,7 @@ mod tests {
                 .unwrap()
                 .modified()
                 .unwrap(),
-            modified
+            modified - BACKDATING
         );
 
         fs::write(users.path().join("deps/b.rlib"), "").unwrap();
