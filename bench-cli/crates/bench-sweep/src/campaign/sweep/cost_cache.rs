@@ -68,6 +68,9 @@ impl CostCache {
                 Err(error) => log::debug!("the cost of a run of Maelstrom is not known: {error:#}"),
             }
         }
+        if is_known {
+            pacing.size_first_group(runs);
+        }
         is_known
     }
 
@@ -94,7 +97,7 @@ impl CostCache {
         let file = self.file(run)?;
         match cost {
             // The file keeps the time of the run that was alone, so that it expires.
-            Some(_) if self.read(run).is_ok() => Ok(()),
+            Some(cost) if self.read(run).is_ok_and(|stored| !cost.corrects(&stored)) => Ok(()),
             Some(cost) => {
                 fs::create_dir_all(file.with_file_name(""))?;
                 crate::store::folder::replace_file(&file, &toml::to_string(&cost)?)

@@ -60,10 +60,9 @@ impl<E: Execute> Scheduler<'_, E> {
             self.pacing.operations_alone.count(operations);
             return None;
         }
-        self.pacing
-            .operations_alone
-            .exceed(operations)
-            .then_some(operations)
+        let alone = &mut self.pacing.operations_alone;
+        alone.count_in_parallel(operations);
+        alone.exceed(operations).then_some(operations)
     }
 
     /// Records that a run of `group` has ended. If it was the group's last active run, and no run of the group was

@@ -14,6 +14,13 @@ pub(crate) struct KnownCost {
     pub(super) timeouts: Vec<CostAtTimeout>,
 }
 
+impl KnownCost {
+    /// Returns whether the machine has managed more operations than `earlier`, when it may have been busy.
+    pub(crate) fn corrects(&self, earlier: &KnownCost) -> bool {
+        self.share_of_operations > earlier.share_of_operations
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct CostAtTimeout {
     pub(super) timeout: Option<Duration>,

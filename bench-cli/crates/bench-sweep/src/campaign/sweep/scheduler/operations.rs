@@ -43,6 +43,14 @@ impl OperationsAlone {
         self.recalled.insert(planned, share);
     }
 
+    /// Raises a recalled share that a run beside others has clearly exceeded.
+    pub(crate) fn count_in_parallel(&mut self, Operations { made, planned }: Operations) {
+        if let Some(recalled) = self.recalled.get_mut(&planned) {
+            let luck = (MAX_DEVIATIONS - 1.0) * deviation_of_operations(planned as f64);
+            *recalled = recalled.max((made as f64 - luck) / planned as f64);
+        }
+    }
+
     pub(crate) fn share(&self, planned: u64) -> Option<f64> {
         self.measured
             .get(&planned)
@@ -93,6 +101,23 @@ mod tests {
         }
         println!("{alone} alone, {in_parallel} in parallel: {alarms} alarms");
         alarms
+    }
+
+    #[test]
+    fn a_share_from_a_busy_day_gives_way_to_better_runs() {
+        let made = |made| Operations {
+            made,
+            planned: 2000,
+        };
+        let mut alone = OperationsAlone::default();
+        alone.recall(2000, 0.8);
+
+        alone.count_in_parallel(made(1650));
+        assert_eq!(alone.share(2000), Some(0.8), "that may be luck");
+        assert!(!alone.exceed(made(1700)));
+
+        alone.count_in_parallel(made(1990));
+        assert!(alone.exceed(made(1700)) && !alone.exceed(made(1900)));
     }
 
     /// With `--nocapture`, this prints how many of 1,000 parallel runs would be repeated:

@@ -176,7 +176,11 @@ impl Pacing {
         self.launch = self.launch.max(known.launch).min(MAX_LAUNCH);
         self.operations_alone
             .recall(planned_operations(&run.settings), known.share_of_operations);
-        self.jobs.now = NonZeroUsize::new(self.estimate_group_size(&[run]));
+    }
+
+    /// Sets the size of the first group of `runs`, as far as their cost is known.
+    pub(crate) fn size_first_group(&mut self, runs: &[RunSpec]) {
+        self.fill_group(&Vec::from_iter(runs), 0);
     }
 
     /// Estimates how many runs with the same cost as `runs` fit into one group, assuming that no other group is using

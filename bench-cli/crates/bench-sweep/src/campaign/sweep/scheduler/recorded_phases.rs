@@ -216,6 +216,7 @@ async fn sweep_after(first: &Swept, machine: Machine, runs: usize) -> Swept {
     let cores = NonZeroUsize::new(machine.cores).unwrap();
     let mut pacing = Pacing::for_maelstrom(cores, Memory::new(machine.free_gigabytes << 30));
     pacing.recall(&jobs[0].run, first.known_cost.as_ref().unwrap());
+    pacing.size_first_group(&Vec::from_iter(jobs.iter().map(|job| job.run.clone())));
     sweep_jobs(pacing, machine, &jobs).await
 }
 

@@ -652,5 +652,7 @@ fn the_cheapest_run_joins_an_expensive_one_under_maelstrom() {
     for (run, cores) in runs.iter().zip([1.0, 0.9, 0.5, 0.6]) {
         pacing.count_usage(run, cores);
     }
+    pacing.size_first_group(&runs);
+    assert_eq!(pacing.jobs.now, NonZeroUsize::new(2));
     assert_eq!(pacing.fill_group(&runs.each_ref(), 0).positions, [0, 2]);
 }
