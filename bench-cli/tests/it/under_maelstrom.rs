@@ -1,9 +1,11 @@
 //! A search under Maelstrom, which starts at the answer of simulated time. Maelstrom is a stand-in here.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
+use bench_analysis::conclusions::best_timeouts::{BestTimeout, BestTimeouts, Support};
 use bench_analysis::runs::{Attempt, Purpose};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_runner::options::engine::EngineKind;
@@ -11,7 +13,7 @@ use bench_sweep::store::Snapshot;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, built_node, called, fixtures, kill, stderr, stdout};
+use crate::common::{Place, built_node, called, fixtures, kill, program, stderr, stdout};
 use crate::source_helpers::says;
 
 const SWEEP: &str = "sweep --source . --challenge 3e --rate 50 --time-limit 6 --seed 1 --no-plots \
@@ -221,6 +223,43 @@ fn stop_at_maelstrom(place: &Place) -> String {
     }
     assert_eq!(child.wait().unwrap().code(), Some(130), "{said}");
     said
+}
+
+#[test]
+fn slow_after_ctrl_c_the_table_of_designs_keeps_the_simulated_winner() {
+    let place = Place::new();
+    let words = "sweep --strategy hub,tree --limit 3e --node-count 9 --rate 50 --answer-only --seed 1 --jobs 1 \
+                 --no-plots --skip-preflight --out out";
+    // The third run of Maelstrom interrupts the sweep.
+    let stand_in = format!(
+        "#!/bin/sh\necho >>{0}\n[ $(wc -l <{0}) -lt 3 ] || {{ kill -INT $PPID; sleep 5; }}\nexec {1} \"$@\"\n",
+        place.path("count").display(),
+        fixtures().join("simulating-maelstrom").display()
+    );
+    program(&place.path("maelstrom"), &stand_in);
+    let output = place
+        .bench(&Vec::from_iter(words.split_whitespace()))
+        .env("MAELSTROM", place.path("maelstrom"))
+        .env("BENCH_CLI", called())
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(130), "{}", stderr(&output));
+
+    let runs = Snapshot::read(&place.path("out")).unwrap().runs().unwrap();
+    let conclusions = conclude(&runs, View::new(runs.own_limits()));
+    let table = BestTimeouts::from_sweep(&conclusions).remove(0);
+    let hub = table
+        .designs
+        .iter()
+        .position(|name| name == "hub (simulated)");
+    assert_matches!(
+        hub.and_then(|column| table.rows[0].cells[column].as_ref()),
+        Some(BestTimeout::Found {
+            support: Support::Unconfirmed,
+            ..
+        }),
+        "{table:?}"
+    );
 }
 
 #[test]

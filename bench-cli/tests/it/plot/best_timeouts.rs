@@ -40,7 +40,7 @@ fn confirmed_ms(cell: &str) -> u64 {
 }
 
 #[test]
-fn each_strategy_gets_its_timeout_at_each_setting_and_every_output_has_the_table() {
+fn slow_each_strategy_gets_its_timeout_at_each_setting_and_every_output_has_the_table() {
     let place = Place::new();
     let sweep = format!(
         "sweep {SMALL} --strategy hub,tree --limit 3e --answer-only --latency 100,600 --out out"
@@ -116,7 +116,7 @@ fn a_grid_is_marked_beside_a_search_and_rules_nothing_out() {
 }
 
 #[test]
-fn the_grid_of_a_later_command_keeps_the_timeouts_that_were_found() {
+fn slow_the_grid_of_a_later_command_keeps_the_timeouts_that_were_found() {
     let place = Place::new();
     let sweep = format!("sweep {SMALL} --strategy hub,tree --limit 3e --out out");
     run(&place, &format!("{sweep} --answer-only"));
@@ -165,4 +165,17 @@ fn slow_tune_ends_with_the_table() {
         "{screen}"
     );
     assert_eq!(screen.matches("Challenge 3e").count(), 1, "{screen}");
+}
+
+#[test]
+fn slow_topologies_of_tune_count_as_one_setting() {
+    let place = Place::new();
+    run(
+        &place,
+        "tune --engine simulated --seed 1 --no-plots --node-count 5 --rate 20 --time-limit 10 --strategy hub \
+         --topology grid,tree4 --latency 50,100 --batch-timeout 100,200 --out out",
+    );
+
+    let screen = run(&place, "plot out --max-latency 5s -o figure.svg");
+    assert!(screen.contains("passed at each of 2 settings"), "{screen}");
 }

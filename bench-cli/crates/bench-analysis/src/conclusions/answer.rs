@@ -53,23 +53,31 @@ pub enum SupportingRuns<'a> {
 impl<'a> Conclusions<'a> {
     /// Returns the results of the sweep, by limits and then by scenario.
     pub fn answers(&self) -> Vec<ChallengeResult<'_, 'a>> {
-        let mut answers = self.measured_answers();
-
-        if let Some(simulated) = self.simulated() {
-            for proposed in simulated.measured_answers() {
-                if let Some(answer) = answers
-                    .iter_mut()
-                    .find(|answer| answer.has_question_of(&proposed))
-                {
-                    answer.weigh(proposed);
-                }
-            }
-        }
-
+        let mut answers = self.answers_with(self.simulated());
         match self.runs().notes().patch_base {
             Some(_) if self.has_foreign_limits() => answers.iter_mut().for_each(name_stored_patch),
             Some(_) => name_patches(&mut answers),
             None => {}
+        }
+        answers
+    }
+
+    /// Weighs each measured answer against that of the `simulated` part.
+    pub(super) fn answers_with<'c>(
+        &'c self,
+        simulated: Option<&'c Conclusions<'a>>,
+    ) -> Vec<ChallengeResult<'c, 'a>> {
+        let mut answers = self.measured_answers();
+        for proposed in simulated
+            .into_iter()
+            .flat_map(Conclusions::measured_answers)
+        {
+            if let Some(answer) = answers
+                .iter_mut()
+                .find(|answer| answer.has_question_of(&proposed))
+            {
+                answer.weigh(proposed);
+            }
         }
         answers
     }

@@ -2,7 +2,7 @@
 //!
 //! A *design* is a user's node, or a strategy of the bundled one.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use bench_data::record::Metric;
 use bench_data::record::RunRecord;
@@ -153,6 +153,23 @@ impl BestTimeouts {
         }
     }
 
+    /// Counts the rows of a sweep's table in which one of its `answers` is a pass.
+    pub fn rows_with_pass(answers: &[&ChallengeResult<'_, '_>]) -> usize {
+        let mut rows = HashSet::new();
+        for answer in answers
+            .iter()
+            .filter(|answer| answer.outcome.passed().is_some())
+        {
+            let mut settings = answer.scenario.settings.clone();
+            // `tune` chooses among the topologies, so they share a row.
+            if is_tuned(answer.conclusions) {
+                settings.topology = Settings::default().topology;
+            }
+            rows.insert(settings);
+        }
+        rows.len()
+    }
+
     /// Returns whether the table says more than a single result.
     pub fn has_several_cells(&self) -> bool {
         self.rows.len() * self.designs.len() > 1
@@ -283,10 +300,19 @@ impl<'a> Conclusions<'a> {
             if names.len() == 1 {
                 return Entry::all(&self.answers(), names_topology);
             }
-            let designs = names.iter().map(|name| self.of_design(name));
-            designs
-                .flat_map(|design| Entry::all(&design.measured_answers(), names_topology))
-                .collect()
+            let mut entries = Vec::new();
+            for name in &names {
+                let simulated = self
+                    .simulated()
+                    .filter(|part| part.design_names().contains(name))
+                    .map(|part| part.of_design(name));
+                let design = self.of_design(name);
+                entries.extend(Entry::all(
+                    &design.answers_with(simulated.as_ref()),
+                    names_topology,
+                ));
+            }
+            entries
         })
     }
 

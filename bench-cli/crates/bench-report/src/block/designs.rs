@@ -99,10 +99,7 @@ impl Block {
     ) -> Block {
         let mut answers = Vec::from_iter(answers);
         answers.retain(|answer| answer.limits.bounds == table.limits.bounds);
-        let passes = answers
-            .iter()
-            .filter(|answer| answer.outcome.passed().is_some())
-            .count();
+        let passes = BestTimeouts::rows_with_pass(&answers);
         let settings = table.rows.len();
         let (verdict, reason) = if passes == settings {
             (
