@@ -244,10 +244,7 @@ impl<'a> Curve<'a> {
     /// Returns whether the runs have faults, and differ so much that the slope of `metric` is uncertain. Each run meets
     /// other faults, so such a line mostly shows which ones.
     pub fn is_hidden_by_faults(&self, metric: Metric) -> bool {
-        breakdown::faults(&self.series).is_some()
-            && self
-                .fit(metric)
-                .is_ok_and(|fit| fit.line.slope_margin() > fit.line.slope.abs() / 2.0)
+        breakdown::faults(&self.series).is_some() && self.fit(metric).is_ok_and(Fit::is_uncertain)
     }
 
     /// Returns the hops of a typical value in the fitted runs, if their routes were followed.
