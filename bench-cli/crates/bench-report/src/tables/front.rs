@@ -104,6 +104,6 @@ fn front_legend(standings: &[ParetoStanding<'_>]) -> String {
     };
     format!(
         "Pareto front of messages against median latency, max latency, or both: no other \
-         configuration is better in one metric and at least as good in the other, {noise}.{kept}"
+         configuration with the same settings is better in one metric and at least as good in the other, {noise}.{kept}"
     )
 }
