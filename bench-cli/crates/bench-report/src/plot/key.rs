@@ -27,6 +27,8 @@ impl KeyEntry {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum KeySymbol {
     Curve(Look),
+    /// A narrow [`KeySymbol::Curve`] for the inside of a chart, where a marker alone would look like a run.
+    Line(Look),
     Run(Look),
     Hollow,
     Star(Colour),
@@ -50,6 +52,10 @@ impl KeySymbol {
             KeySymbol::Curve(look) => {
                 canvas.path(&[start, end], look, 2.0);
                 canvas.marker(centre, look, RADIUS);
+            }
+            KeySymbol::Line(look) => {
+                canvas.path(&[start, end], look, 2.0);
+                canvas.marker(centre, look, 0.6 * RADIUS);
             }
             KeySymbol::Run(look) => canvas.marker(centre, look, RADIUS),
             KeySymbol::Level(look) => canvas.path(&[start, end], look, 1.3),

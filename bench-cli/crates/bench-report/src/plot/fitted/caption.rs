@@ -116,14 +116,14 @@ impl Caption {
         self.add(Some(KeySymbol::Curve(look)), &name, NAME_FONT, INK);
     }
 
-    /// Adds a line with a marker and a `value` in its colour. The `label` comes before the value if there is room.
+    /// Adds a sample of a line, and a `value` in its colour. The `label` comes before the value if there is room.
     pub(crate) fn add_value(&mut self, look: Look, label: &str, value: &str) {
         let mut text = format!("{label} {value}");
         if MARK_WIDTH + SYMBOL_GAP + pixels(&text, VALUE_FONT) > self.width {
             value.clone_into(&mut text);
         }
         self.add(
-            Some(KeySymbol::Run(look)),
+            Some(KeySymbol::Line(look)),
             &text,
             VALUE_FONT,
             darker(look.colour),
