@@ -75,7 +75,7 @@ fn slow_the_pages_of_each_command_have_no_dead_link() {
         ),
         (
             format!(
-                "sweep --engine simulated {SMALL} --batch-timeout 50,100 --runs 1 --name bundled"
+                "sweep --engine simulated {SMALL} --batch-timeout 50,100 --runs 3 --name bundled"
             ),
             0,
         ),
@@ -83,7 +83,15 @@ fn slow_the_pages_of_each_command_have_no_dead_link() {
             format!("tune --engine simulated {SMALL} --strategy hub --name tuned"),
             0,
         ),
+        (
+            "confirm results/bundled --runs 4 --engine simulated --max-latency 1s".to_owned(),
+            0,
+        ),
         (format!("test -w broadcast --bin {node} {SMALL}"), 0),
+        (
+            format!("soak -w g-set --node-count 2 --runs 1 --shrink-runs 2 --bin {node}"),
+            1,
+        ),
         (
             "test -w echo --node-count 1 --bin /usr/bin/false".to_owned(),
             255,
@@ -96,8 +104,12 @@ fn slow_the_pages_of_each_command_have_no_dead_link() {
     for name in ["real", "imported", "bundled", "tuned"] {
         assert!(pages.contains(&format!("/{name}/report.html")), "{pages:?}");
     }
-    assert!(
-        pages.iter().any(|page| page.ends_with("/run.html")),
-        "{pages:?}"
-    );
+    for workload in ["/broadcast/", "/g-set/"] {
+        assert!(
+            pages
+                .iter()
+                .any(|page| page.contains(workload) && page.ends_with("/run.html")),
+            "{pages:?}"
+        );
+    }
 }

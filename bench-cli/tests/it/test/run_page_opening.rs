@@ -175,8 +175,7 @@ node.on("list_committed_offsets")(forwarded(lambda body: {"type": "list_committe
         for (const { key, msg } of bodies.filter((body) => body.type === "send").slice(0, 40)) {
             follow(`${key} ${msg}`, false);
             const expected = [...bodies.keys()].filter((i) => carries(bodies[i], key, msg));
-            const isRight = highlighted.length > 0 && highlighted.every((i) => expected.includes(i) || isGuess(i, followed));
-            if (!isRight) seen.wrong.push([key, msg]);
+            if (`${highlighted}` !== `${expected}`) seen.wrong.push([key, msg]);
             seen.guess ||= $("found").textContent.includes("guess");
         }
         follow(`${bodies.find((body) => body.key).key} 9999`, false);
