@@ -429,16 +429,16 @@ fn ensure_outside_store(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
     let existing = std::path::absolute(out)?
         .ancestors()
         .find_map(|folder| folder.canonicalize().ok());
-    let is_inside = |store: PathBuf| {
-        existing
-            .as_ref()
-            .is_some_and(|folder| folder.starts_with(store))
-    };
     ensure!(
-        !runs.iter().filter_map(StoredRun::store).any(is_inside),
+        !existing.is_some_and(|folder| is_in_store_of(&folder, runs)),
         folder_error(out, "is in the store, which is only read")
     );
     Ok(())
+}
+
+fn is_in_store_of(folder: &Path, runs: &[StoredRun]) -> bool {
+    let mut stores = runs.iter().filter_map(StoredRun::store);
+    stores.any(|store| folder.starts_with(store))
 }
 
 /// Formats the settings that all runs share, and a line for each run: its path, its batch timeout if it has one, what

@@ -151,16 +151,14 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     let engine = records
         .first()
         .map_or("", |record| record.run.engine.name());
-    let text = |width| {
-        terminal::parity::text(&parity, &reference.name, engine, &records, width)
-            + &gate::text(&answer)
-    };
-    out!("{}", text(output::prose_width()));
+    let table = |width| terminal::parity::text(&parity, &reference.name, engine, &records, width);
+    let verdict = gate::text(&answer);
+    out!("{}", table(output::prose_width()) + &verdict);
     if let Some(out) = &args.out {
         artifacts::write(
             out,
             [
-                (PARITY_TEXT, text(usize::MAX)),
+                (PARITY_TEXT, table(usize::MAX) + &verdict),
                 (PARITY_CSV, data::parity::csv(&parity)?),
             ],
         )?;

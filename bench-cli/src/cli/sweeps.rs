@@ -82,21 +82,11 @@ impl Sweeps {
             Some(first) => {
                 let mut all = first.clone();
                 if self.given.is_empty() {
-                    let others = self
-                        .stored
-                        .iter()
-                        .filter_map(|sweep| sweep.spec.as_ref())
-                        .flat_map(|spec| &spec.limits);
-                    let others: Vec<&Limits> = others.collect();
-                    let is_missing = |challenge: &Limits| {
-                        others.contains(&challenge) && !first.contains(challenge)
-                    };
-                    all.extend(
-                        Limits::challenges()
-                            .iter()
-                            .filter(|&x| is_missing(x))
-                            .cloned(),
-                    );
+                    for challenge in Limits::challenges() {
+                        if self.is_stored_in_any(challenge) && !first.contains(challenge) {
+                            all.push(challenge.clone());
+                        }
+                    }
                     if all.len() > first.len() {
                         all.sort_by_key(|limits| limits.challenge);
                     }
@@ -110,6 +100,11 @@ impl Sweeps {
             }
             None => Vec::new(),
         }
+    }
+
+    fn is_stored_in_any(&self, limits: &Limits) -> bool {
+        let mut specs = self.stored.iter().filter_map(|sweep| sweep.spec.as_ref());
+        specs.any(|spec| spec.limits.contains(limits))
     }
 
     pub fn combine(&self, view: View<'_>) -> Combined<'_> {

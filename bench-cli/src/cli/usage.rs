@@ -2,6 +2,7 @@
 
 mod overridden;
 
+use std::borrow::Cow;
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
@@ -62,21 +63,22 @@ fn bare_source(words: &[OsString]) -> Option<usize> {
         .map(|word| word.to_string_lossy())
         .take_while(|word| word != "--")
         .collect();
-    let has = |flag: &str| {
-        words
-            .iter()
-            .any(|word| word.split('=').next() == Some(flag))
-    };
     // Under Maelstrom, `test` gives such a word to the program of --bin.
     if !["sweep", "test"].contains(&words.get(1)?.as_ref())
-        || has("--source")
-        || has("--bin") && !has("--build")
+        || has_flag(&words, "--source")
+        || has_flag(&words, "--bin") && !has_flag(&words, "--build")
     {
         return None;
     }
     let is_path = |word: &str| !word.starts_with('-') && Path::new(word).exists();
     (2..words.len())
         .find(|&index| is_path(&words[index]) && !may_take_value(&words[1], &words[index - 1]))
+}
+
+fn has_flag(words: &[Cow<'_, str>], flag: &str) -> bool {
+    words
+        .iter()
+        .any(|word| word.split('=').next() == Some(flag))
 }
 
 fn may_take_value(command: &str, word: &str) -> bool {

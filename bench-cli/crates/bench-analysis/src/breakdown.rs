@@ -54,23 +54,20 @@ impl Breakdown {
 
     fn new(series: &Series<'_>, x: f64, label: String) -> Option<Breakdown> {
         let runs: Vec<&Routes> = series.at(x).filter_map(routes_of).flatten().collect();
-        let median = |part: fn(&Routes) -> u64| {
-            Some(Spread::of(runs.iter().map(|run| part(run) as f64))?.median)
-        };
         let sum = |part: fn(&MessageUses) -> u64| runs.iter().map(|run| part(&run.messages)).sum();
-        let waited_ms = median(|run| run.median.waited_ms)?;
+        let waited_ms = median_of(&runs, |run| run.median.waited_ms)?;
         // Unlike a median, a share of the sums leaves the rest to the forwarding nodes.
         let of_first_nodes: Option<u64> = runs.iter().map(|run| run.first_wait_ms).sum();
         let of_all_nodes: u64 = runs.iter().map(|run| run.median.waited_ms).sum();
         Some(Breakdown {
             x,
             label,
-            hops: median(|run| run.median.hops.into())?,
+            hops: median_of(&runs, |run| run.median.hops.into())?,
             waited_ms,
             first_wait_ms: of_first_nodes
                 .map(|first| waited_ms * first as f64 / of_all_nodes.max(1) as f64),
-            network_ms: median(|run| run.median.network_ms)?,
-            last_wait_ms: median(|run| run.last_wait_ms)?,
+            network_ms: median_of(&runs, |run| run.median.network_ms)?,
+            last_wait_ms: median_of(&runs, |run| run.last_wait_ms)?,
             messages: MessageUses {
                 new: sum(|uses| uses.new),
                 known: sum(|uses| uses.known),
@@ -84,6 +81,10 @@ impl Breakdown {
             },
         })
     }
+}
+
+fn median_of(runs: &[&Routes], part: fn(&Routes) -> u64) -> Option<f64> {
+    Some(Spread::of(runs.iter().map(|run| part(run) as f64))?.median)
 }
 
 fn routes_of(record: &RunRecord) -> Option<&RoutesResult> {
@@ -223,14 +224,7 @@ fn division(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     }
 
     let is_in_timeouts = in_timeouts(series, all, Breakdown::wait_ms).is_some();
-    let part = |wait: fn(&Breakdown) -> f64| {
-        if is_in_timeouts {
-            let batching = all.iter().filter(|route| route.x > 0.0);
-            span(batching.map(|route| wait(route) / route.x), 1)
-        } else {
-            span(all.iter().map(wait), 0)
-        }
-    };
+    let part = |wait: fn(&Breakdown) -> f64| span_of_wait(all, wait, is_in_timeouts);
     let mut parts = vec![
         format!(
             "{} in its first",
@@ -245,6 +239,15 @@ fn division(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
         parts.push(format!("{} in its last", part(|route| route.last_wait_ms)));
     }
     Some(format!(": {}", enumeration(&parts)))
+}
+
+fn span_of_wait(all: &[Breakdown], wait: fn(&Breakdown) -> f64, is_in_timeouts: bool) -> String {
+    if is_in_timeouts {
+        let batching = all.iter().filter(|route| route.x > 0.0);
+        span(batching.map(|route| wait(route) / route.x), 1)
+    } else {
+        span(all.iter().map(wait), 0)
+    }
 }
 
 /// Adds the details to [`cause`], or says why the values were not followed. Returns `None` if no routes were recorded,

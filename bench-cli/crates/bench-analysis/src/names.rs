@@ -98,17 +98,20 @@ fn settings_with<'a>(
     }
 
     let default = Settings::default();
-    let is_shown = |setting: &&SettingDef| {
-        let differs =
-            |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
-        usual.contains(&setting.name) || records.iter().any(differs)
-    };
     let known = SettingDef::ALL
         .iter()
-        .filter(is_shown)
+        .filter(|setting| {
+            usual.contains(&setting.name) || differs_in_any(setting, &records, &default)
+        })
         .map(|setting| setting_values(setting, &records));
     let unknown = (!unknown.is_empty()).then(|| "some runs have unknown settings".to_owned());
     known.chain(unknown).collect()
+}
+
+fn differs_in_any(setting: &SettingDef, records: &[&RunRecord], default: &Settings) -> bool {
+    records
+        .iter()
+        .any(|record| (setting.get)(record.settings()) != (setting.get)(default))
 }
 
 /// Formats the values that `setting` has in `records`.

@@ -164,10 +164,10 @@ pub(super) fn nothing_to_compare(
     let parameters = |rows: &[RunRecord]| Parameter::all(rows.iter().map(|record| &record.run));
     for (name, own, others) in [(first, before, after), (other, after, before)] {
         let others = parameters(others);
-        let is_extra = |parameter: &Parameter| {
-            matches!(parameter, Parameter::User(_)) && !others.contains(parameter)
-        };
-        if let Some(extra) = parameters(own).into_iter().find(is_extra) {
+        if let Some(extra) = parameters(own)
+            .into_iter()
+            .find(|parameter| is_extra_user_parameter(parameter, &others))
+        {
             return format!(
                 "cannot pair the runs: only {name} has the parameter {}",
                 extra.name()
@@ -186,6 +186,10 @@ pub(super) fn nothing_to_compare(
         let _ = write!(text, "\n  {first}: {before}; {other}: {after}");
     }
     text
+}
+
+fn is_extra_user_parameter(parameter: &Parameter, others: &[Parameter]) -> bool {
+    matches!(parameter, Parameter::User(_)) && !others.contains(parameter)
 }
 
 #[cfg(test)]

@@ -94,13 +94,14 @@ fn relative(path: &Path, here: &Path) -> PathBuf {
 
 /// Returns the image's interpreter for a program name, which may end in a version.
 fn interpreter(name: &str) -> Option<&'static str> {
-    let is_version = |rest: &str| {
-        rest.chars()
-            .all(|next| next.is_ascii_digit() || next == '.')
-    };
     INTERPRETERS
         .into_iter()
-        .find(|own| name.strip_prefix(own).is_some_and(is_version))
+        .find(|own| name.strip_prefix(own).is_some_and(is_version_or_empty))
+}
+
+fn is_version_or_empty(text: &str) -> bool {
+    text.chars()
+        .all(|next| next.is_ascii_digit() || next == '.')
 }
 
 fn add_to_image(needed: &str) -> String {

@@ -306,14 +306,16 @@ pub(super) fn default(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> Op
 
 /// Returns whether Maelstrom is installed, and can repeat the runs of `spec`, which has another engine.
 pub(crate) fn can_confirm_under_maelstrom(spec: &SweepSpec) -> bool {
-    let on_engine = |engine| {
-        Some(SweepSpec {
-            engine,
-            ..spec.clone()
-        })
-    };
     spec.engine != EngineKind::Maelstrom
-        && auto(on_engine).is_ok_and(|(engine, _)| engine == EngineKind::Maelstrom)
+        && auto(|engine| Some(with_engine(spec, engine)))
+            .is_ok_and(|(engine, _)| engine == EngineKind::Maelstrom)
+}
+
+fn with_engine(spec: &SweepSpec, engine: EngineKind) -> SweepSpec {
+    SweepSpec {
+        engine,
+        ..spec.clone()
+    }
 }
 
 /// Picks the first engine that is available and supports the sweep, in the order Maelstrom, simulated,
@@ -321,10 +323,7 @@ pub(crate) fn can_confirm_under_maelstrom(spec: &SweepSpec) -> bool {
 fn auto(
     on_engine: impl Fn(EngineKind) -> Option<SweepSpec>,
 ) -> anyhow::Result<(EngineKind, String)> {
-    let accepted = |engine| {
-        on_engine(engine)
-            .filter(|spec| spec.ensure_settings_exist().is_ok() && ensure_runnable(spec).is_ok())
-    };
+    let accepted = |engine| on_engine(engine).filter(is_supported_by_its_engine);
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {
         None => "Maelstrom was not found".to_owned(),
@@ -364,4 +363,8 @@ fn auto(
             ),
         },
     })
+}
+
+fn is_supported_by_its_engine(spec: &SweepSpec) -> bool {
+    spec.ensure_settings_exist().is_ok() && ensure_runnable(spec).is_ok()
 }

@@ -294,10 +294,7 @@ pub(super) fn remove_plots_except(
     prefix: &str,
     kept: &BTreeSet<String>,
 ) -> anyhow::Result<()> {
-    let is_outdated = |name: &str| {
-        let plot = name.strip_prefix(prefix).unwrap_or_default();
-        (is_plot(plot) || is_like_plot_of_series(plot)) && !kept.contains(name)
-    };
+    let is_outdated = |name: &str| is_plot_with_prefix(name, prefix) && !kept.contains(name);
     let report = text::read(&folder.join(format!("{prefix}{REPORT}"))).unwrap_or_default();
     let is_linked = |name: &str| report.contains(&format!("href=\"{}\"", html::relative_url(name)));
 
@@ -306,6 +303,11 @@ pub(super) fn remove_plots_except(
         remove_written(folder, is_outdated)?;
     }
     Ok(())
+}
+
+fn is_plot_with_prefix(name: &str, prefix: &str) -> bool {
+    let plot = name.strip_prefix(prefix).unwrap_or_default();
+    is_plot(plot) || is_like_plot_of_series(plot)
 }
 
 /// Lists the plots in `folder` that only the user can draw again, since their flags are not stored.

@@ -499,19 +499,20 @@ fn run_style() -> ProgressStyle {
 
 /// Formats a finished run, leaving out the least important metrics until the line fits `width`.
 fn result_line(start: &str, record: &RunRecord, timing: &str, width: usize) -> String {
-    let line = |metrics: &[Metric], timing: &str| {
-        format!("{start}: {}{timing}", describe(record, metrics))
-    };
-    let shortest = line(&[Metric::MsgsPerOp, Metric::Max], "");
+    let shortest = line_with_metrics(start, record, &[Metric::MsgsPerOp, Metric::Max], "");
     let longer = [
-        line(&Metric::PREDICTED, timing),
-        line(&Metric::LIMITED, timing),
-        line(&Metric::LIMITED, ""),
+        line_with_metrics(start, record, &Metric::PREDICTED, timing),
+        line_with_metrics(start, record, &Metric::LIMITED, timing),
+        line_with_metrics(start, record, &Metric::LIMITED, ""),
     ];
     longer
         .into_iter()
         .find(|line| line.chars().count() <= width)
         .unwrap_or(shortest)
+}
+
+fn line_with_metrics(start: &str, record: &RunRecord, metrics: &[Metric], timing: &str) -> String {
+    format!("{start}: {}{timing}", describe(record, metrics))
 }
 
 /// Says why a run did not pass, without the details that follow the first clause of its reason.
@@ -569,21 +570,19 @@ mod tests {
 
     #[test]
     fn a_result_fits_80_columns() {
+        let line = example_line(80);
+        assert!(line.len() <= 80 && line.contains("max"), "{line}");
+        assert!(example_line(usize::MAX).contains("p95"));
+    }
+
+    fn example_line(width: usize) -> String {
         let record = bench_data::examples::example(100, 1);
-        let line = |width| {
-            result_line(
-                "[12/36] node, fanout 24 100 ms #1",
-                &record,
-                " (14 s)",
-                width,
-            )
-        };
-        assert!(
-            line(80).len() <= 80 && line(80).contains("max"),
-            "{}",
-            line(80)
-        );
-        assert!(line(usize::MAX).contains("p95"));
+        result_line(
+            "[12/36] node, fanout 24 100 ms #1",
+            &record,
+            " (14 s)",
+            width,
+        )
     }
 
     #[test]

@@ -69,14 +69,11 @@ impl<'c, 'a> Summary<'c, 'a> {
 
     /// Prints the engine and the measurements. `fallback` says why that engine is not Maelstrom.
     pub fn print_tables(&self, selection: &Selection<'_>, fallback: Option<&str>) {
-        let short = |content| {
-            short::measurements(self.conclusions, selection, self.folder, width(), content)
-        };
         let tables = match self.layout {
-            Layout::Fits => short(SummaryContent::Fits),
-            Layout::Slopes => short(SummaryContent::FailedRowsAndFits),
-            Layout::Grid => short(SummaryContent::TableAndFits),
-            Layout::Results => short(SummaryContent::Explained),
+            Layout::Fits => self.short_tables(selection, SummaryContent::Fits),
+            Layout::Slopes => self.short_tables(selection, SummaryContent::FailedRowsAndFits),
+            Layout::Grid => self.short_tables(selection, SummaryContent::TableAndFits),
+            Layout::Results => self.short_tables(selection, SummaryContent::Explained),
             Layout::Full => full::render(self.conclusions, self.folder, prose_width()),
         };
 
@@ -96,6 +93,10 @@ impl<'c, 'a> Summary<'c, 'a> {
         let sweep = InFolder::new(self.folder, self.conclusions);
         out!("{}", fit_notes::overlong_timeouts(&sweep));
         out!("{}", fit_notes::slope_remark_as_text(selection, &[sweep]));
+    }
+
+    fn short_tables(&self, selection: &Selection<'_>, content: SummaryContent) -> String {
+        short::measurements(self.conclusions, selection, self.folder, width(), content)
     }
 
     /// Returns the blocks of this layout, to which a command may add its own remarks.

@@ -26,8 +26,19 @@ pub(super) fn newest(stores: &[(&str, PathBuf)]) -> Tests {
     }
     // Folders are named by their start time.
     runs.sort_by(|(_, one), (_, other)| other.file_name().cmp(&one.file_name()));
-    let listed = |(prefix, run): &(&str, PathBuf)| ListedTest {
-        prefix: (*prefix).to_owned(),
+    Tests {
+        newest: runs
+            .iter()
+            .take(MAX_LISTED)
+            .map(|(prefix, run)| listed_test(prefix, run))
+            .collect(),
+        all: runs.len(),
+    }
+}
+
+fn listed_test(prefix: &str, run: &Path) -> ListedTest {
+    ListedTest {
+        prefix: prefix.to_owned(),
         workload: name(run.parent().unwrap_or(run)),
         started: name(run),
         verdict: StoredVerdict::read(run),
@@ -35,10 +46,6 @@ pub(super) fn newest(stores: &[(&str, PathBuf)]) -> Tests {
             .into_iter()
             .filter(|file| run.join(file).exists())
             .collect(),
-    };
-    Tests {
-        newest: runs.iter().take(MAX_LISTED).map(listed).collect(),
-        all: runs.len(),
     }
 }
 

@@ -68,14 +68,11 @@ impl Addition {
             options.existing == Existing::Replace || !options.directory.join(SPEC_FILE).exists();
         let typed = spec.grid.values(&Parameter::BatchTimeout);
         if is_announced && (is_new_version || !self.is_repeated) {
-            let list = |timeouts: &[Choice]| {
-                Vec::from_iter(timeouts.iter().map(|timeout| timeout.text.as_str())).join(",")
-            };
             errln!(
                 "From {}: the timeouts {}, to which this command adds {}",
                 self.directory.display(),
-                list(&self.stored),
-                list(typed)
+                comma_separated(&self.stored),
+                comma_separated(typed)
             );
         }
         if !is_new_version {
@@ -86,6 +83,10 @@ impl Addition {
         spec.grid.set(Parameter::BatchTimeout, all);
         Some(as_typed)
     }
+}
+
+fn comma_separated(timeouts: &[Choice]) -> String {
+    Vec::from_iter(timeouts.iter().map(|timeout| timeout.text.as_str())).join(",")
 }
 
 /// Drops the `dropped` timeouts, cancels what the command no longer asks for, and returns the new plan. That is `None`

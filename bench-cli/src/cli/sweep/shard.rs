@@ -66,15 +66,10 @@ impl ShardChoice {
             ShardChoice::Given(shard) => return Ok(shard),
             ShardChoice::Auto { count } => count,
         };
-        let number = |name: &str| -> anyhow::Result<Option<u32>> {
-            let text = variable(name);
-            text.map(|text| text.parse().with_context(|| format!("{name} is {text:?}")))
-                .transpose()
-        };
-        if let Some(task) = number("SLURM_ARRAY_TASK_ID")? {
-            let first = number("SLURM_ARRAY_TASK_MIN")?.unwrap_or(1);
-            let last = number("SLURM_ARRAY_TASK_MAX")?.unwrap_or(task);
-            let tasks = number("SLURM_ARRAY_TASK_COUNT")?;
+        if let Some(task) = number_in(&variable, "SLURM_ARRAY_TASK_ID")? {
+            let first = number_in(&variable, "SLURM_ARRAY_TASK_MIN")?.unwrap_or(1);
+            let last = number_in(&variable, "SLURM_ARRAY_TASK_MAX")?.unwrap_or(task);
+            let tasks = number_in(&variable, "SLURM_ARRAY_TASK_COUNT")?;
             let shards = count
                 .or(tasks)
                 .context("SLURM_ARRAY_TASK_COUNT is not set")?;
@@ -96,7 +91,7 @@ impl ShardChoice {
             return shard("SLURM_ARRAY_TASK_ID", task, first, shards);
         }
         const COMPLETION: &str = "JOB_COMPLETION_INDEX";
-        let Some(index) = number(COMPLETION)? else {
+        let Some(index) = number_in(&variable, COMPLETION)? else {
             anyhow::bail!(
                 "--shard auto finds neither SLURM_ARRAY_TASK_ID of a Slurm job array nor JOB_COMPLETION_INDEX of a \
                  Kubernetes indexed job; give --shard I/N"
@@ -108,6 +103,12 @@ impl ShardChoice {
         )?;
         shard(COMPLETION, index, 0, count)
     }
+}
+
+fn number_in(variable: impl Fn(&str) -> Option<String>, name: &str) -> anyhow::Result<Option<u32>> {
+    let text = variable(name);
+    text.map(|text| text.parse().with_context(|| format!("{name} is {text:?}")))
+        .transpose()
 }
 
 /// Makes the runs of one `shard`. It has too few for plots, and many shards would be drawing at once.

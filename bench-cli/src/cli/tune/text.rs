@@ -109,12 +109,12 @@ fn first_rows(text: &str, rows: usize) -> &str {
 /// Prints how many configurations were tried, and why the search ended.
 pub(super) fn print_run_counts(found: &TuneResult, given: Option<&StoredSweep>) {
     let earlier = given.map_or(&[][..], |given| &given.records);
-    let is_reused = |record: &&RunRecord| {
-        earlier.iter().any(|stored| {
-            stored.measured.started_at == record.measured.started_at && stored.run == record.run
-        })
-    };
-    let reused = found.searched.records.iter().filter(is_reused).count();
+    let reused = found
+        .searched
+        .records
+        .iter()
+        .filter(|record| is_reused(record, earlier))
+        .count();
     let with = if reused == 0 {
         String::new()
     } else {
@@ -133,6 +133,12 @@ pub(super) fn print_run_counts(found: &TuneResult, given: Option<&StoredSweep>) 
         SearchEnd::Interrupted => "it was interrupted",
     };
     outln!("ended: {why}");
+}
+
+fn is_reused(record: &RunRecord, earlier: &[RunRecord]) -> bool {
+    earlier.iter().any(|stored| {
+        stored.measured.started_at == record.measured.started_at && stored.run == record.run
+    })
 }
 
 /// Prints what the table of best timeouts lacks: the line for scripts, and that a search was cut short.
@@ -358,11 +364,8 @@ fn print_near_miss(
     spec: &TuneSpec,
 ) {
     let advice = Advice::on(series, &spec.limits);
-    let is_near_miss = |assessed: &&Assessed| {
-        assessed.runs > 1
-            && assessed.configuration() != recommendation.configuration.configuration()
-    };
-    let Some(best) = advice.contender(series, spec.minimize).filter(is_near_miss) else {
+    let contender = advice.contender(series, spec.minimize);
+    let Some(best) = contender.filter(|assessed| is_near_miss(assessed, recommendation)) else {
         return;
     };
     let runs: Vec<&RunSpec> = best
@@ -389,15 +392,16 @@ fn print_near_miss(
     );
 }
 
+fn is_near_miss(contender: &Assessed, recommendation: &TunedConfiguration) -> bool {
+    contender.runs > 1 && contender.configuration() != recommendation.configuration.configuration()
+}
+
 /// Formats the single configuration of `sweep`, omitting settings that did not vary in `searched`.
 fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
-    let is_searched = |(parameter, _): &&(Parameter, Vec<Choice>)| {
-        !matches!(parameter, Parameter::Setting(_)) || searched.grid.values(parameter).len() > 1
-    };
     let words: Vec<String> = sweep
         .grid
         .own_first()
-        .filter(is_searched)
+        .filter(|(parameter, _)| !is_fixed_setting(parameter, searched))
         .map(|(parameter, values)| describe_choice(sweep, parameter, values))
         .collect();
     match &sweep.node {
@@ -410,6 +414,10 @@ fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
             )
         }
     }
+}
+
+fn is_fixed_setting(parameter: &Parameter, searched: &SweepSpec) -> bool {
+    matches!(parameter, Parameter::Setting(_)) && searched.grid.values(parameter).len() <= 1
 }
 
 fn describe_choice(sweep: &SweepSpec, parameter: &Parameter, values: &[Choice]) -> String {

@@ -31,11 +31,13 @@ impl<'a> Decision<'a> {
 
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
     pub fn needs_batching(&self) -> bool {
-        let limits = self.limits();
-        let needs_fewer = |remedy: &Remedy<'_>| {
-            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(limits)
-        };
-        self.remedy().is_some_and(needs_fewer) && !self.is_storm()
+        self.remedy()
+            .is_some_and(|remedy| self.would_start_batching(remedy))
+            && !self.is_storm()
+    }
+
+    fn would_start_batching(&self, remedy: &Remedy<'_>) -> bool {
+        remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(self.limits())
     }
 
     /// Returns whether a node without a timeout sends more than any sensible algorithm, so that `test` warns of it.

@@ -140,10 +140,11 @@ impl<'a> Sweeps<'a> {
 
     /// Without a plan of its own, a sweep is held to that of the baseline: the rows that it lacks may have failed.
     pub(crate) fn doubt_fewer_runs(&self, shared: &[Configuration<'a>], checks: &mut Checks) {
-        let is_short = |configuration: &&Configuration<'_>| {
-            configuration.runs[1].len() < configuration.runs[0].len()
-        };
-        let short: Vec<_> = shared.iter().filter(is_short).cloned().collect();
+        let short: Vec<_> = shared
+            .iter()
+            .filter(|configuration| has_fewer_runs_than_baseline(configuration))
+            .cloned()
+            .collect();
         if !short.is_empty() && matches!(self.after.progress, Progress::Unknown { .. }) {
             let (after, before, names) = (&self.after.name, &self.before.name, named(&short));
             let missing = format!(
@@ -258,6 +259,10 @@ impl<'a> Sweeps<'a> {
             );
         }
     }
+}
+
+fn has_fewer_runs_than_baseline(configuration: &Configuration<'_>) -> bool {
+    configuration.runs[1].len() < configuration.runs[0].len()
 }
 
 /// Returns whether one of `runs` is ok, but has no value of `metric`.

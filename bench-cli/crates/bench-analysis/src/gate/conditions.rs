@@ -344,14 +344,10 @@ fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut 
 
 /// Names a limited metric or the verdict that a configuration lacks which is otherwise within the limits.
 fn missing_metric(decision: &Decision<'_>) -> Option<String> {
-    let is_open = |Candidate { runs, .. }: &&Candidate<'_>| {
-        runs.iter()
-            .all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
-    };
     decision
         .candidates()
         .iter()
-        .filter(is_open)
+        .filter(|candidate| is_ok_and_exceeds_no_limit(candidate, decision))
         .find_map(|candidate| match decision.obstacle(candidate) {
             _ if candidate.runs.iter().any(|row| row.has_unknown_verdict()) => Some(format!(
                 "{} is not known to be correct",
@@ -364,6 +360,13 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
             )),
             _ => None,
         })
+}
+
+fn is_ok_and_exceeds_no_limit(candidate: &Candidate<'_>, decision: &Decision<'_>) -> bool {
+    candidate
+        .runs
+        .iter()
+        .all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
 }
 
 /// Returns the condition that would fail because some limits are not met, if there is one.

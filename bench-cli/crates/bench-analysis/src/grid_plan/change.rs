@@ -148,13 +148,17 @@ impl GridPlan {
 
     /// Returns whether a command that types the stored values of the `listed` parameters repeats what was asked for.
     fn is_repeated_by(&self, listed: &[String]) -> bool {
-        let last = self.last_request.as_ref().unwrap_or(&self.whole.grid);
-        let lists_more = |(parameter, values): &(Parameter, Vec<Choice>)| {
-            listed.iter().any(|name| name == parameter.name())
-                && values.len() > last.values(parameter).len()
-        };
+        let mut axes = self.whole.grid.axes.iter();
         // A sample has its gaps by design.
-        self.is_sampled() || !self.whole.grid.axes.iter().any(lists_more)
+        self.is_sampled()
+            || !axes.any(|(parameter, values)| self.lists_more(listed, parameter, values))
+    }
+
+    /// Returns whether `parameter` is `listed`, and has more `values` than in the last request.
+    fn lists_more(&self, listed: &[String], parameter: &Parameter, values: &[Choice]) -> bool {
+        let last = self.last_request.as_ref().unwrap_or(&self.whole.grid);
+        listed.iter().any(|name| name == parameter.name())
+            && values.len() > last.values(parameter).len()
     }
 
     /// Enters a command that lists nothing beyond the last request, and returns the runs that it wants of each

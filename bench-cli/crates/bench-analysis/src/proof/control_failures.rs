@@ -62,15 +62,17 @@ impl<'a> Proof<'a> {
             return Cow::Borrowed(record);
         }
 
-        let is_in_series = |attempt: &Attempt<'_>| {
-            attempt.purpose != Purpose::Control && is_variation_of(&record.run, &attempt.record.run)
-        };
         let mut usual = record.clone();
-        if let Some(other) = self.runs.attempts().into_iter().find(is_in_series) {
+        let mut attempts = self.runs.attempts().into_iter();
+        if let Some(other) = attempts.find(|attempt| is_ordinary_run_in_series(attempt, record)) {
             usual.run.settings = other.record.settings().clone();
         }
         Cow::Owned(usual)
     }
+}
+
+fn is_ordinary_run_in_series(attempt: &Attempt<'_>, control: &RunRecord) -> bool {
+    attempt.purpose != Purpose::Control && is_variation_of(&control.run, &attempt.record.run)
 }
 
 fn is_fatal(control: &RunRecord) -> bool {

@@ -36,14 +36,14 @@ impl<'a> Proof<'a> {
             .latency(Quantile::Max)
             .unwrap_or_default()
             .max(failed.settings().recovery);
-        let is_quick = |other: &Attempt<'_>| {
-            longest_delay(other.record).is_some_and(|longest| longest * MAX_RATIO_OF_DELAYS < delay)
-        };
         // Another loss may be chance too.
         let is_telling =
             |other: &Attempt<'_>| other.purpose == Purpose::Control || other.record.is_ok();
 
-        if others.iter().any(is_quick) {
+        if others
+            .iter()
+            .any(|other| is_much_quicker(other.record, delay))
+        {
             OtherRuns::Quick
         } else if others.iter().any(is_telling) {
             OtherRuns::Slow
@@ -78,6 +78,10 @@ impl<'a> Proof<'a> {
             && is_variation_of(run, &failed.run)
             && !repeats_a_run
     }
+}
+
+fn is_much_quicker(record: &RunRecord, delay: Duration) -> bool {
+    longest_delay(record).is_some_and(|longest| longest * MAX_RATIO_OF_DELAYS < delay)
 }
 
 /// Returns how long the slowest value of a correct run took. Reads end with the operations, so a latency near their

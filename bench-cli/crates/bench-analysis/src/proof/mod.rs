@@ -186,20 +186,19 @@ impl<'a> Prover<'a> {
             return ProofResult::Rejected(exclusion.failed);
         }
 
-        let has_passed = |run: &RunSpec| {
-            self.proof
-                .runs
-                .partitioned(run)
-                .is_some_and(RunRecord::is_ok)
-        };
         if required_partitions(run, limits, self.proof)
             .iter()
-            .all(has_passed)
+            .all(|partitioned| self.has_passed(partitioned))
         {
             ProofResult::Proven
         } else {
             ProofResult::LacksPartitions
         }
+    }
+
+    fn has_passed(&self, partitioned: &RunSpec) -> bool {
+        let record = self.proof.runs.partitioned(partitioned);
+        record.is_some_and(RunRecord::is_ok)
     }
 
     /// Returns whether `failed` has a breaking timeout, from which `run` does not keep its distance.

@@ -66,14 +66,15 @@ pub(crate) fn is_users_script(launcher: &Launcher) -> bool {
 }
 
 fn is_as_released(script: &str) -> bool {
-    let is_code = |line: &&str| {
-        !line.is_empty() && !line.starts_with('#') && !line.starts_with("SCRIPT_DIR=")
-    };
     script
         .lines()
         .map(str::trim)
-        .filter(is_code)
+        .filter(|line| is_command(line))
         .eq([RELEASED_COMMAND])
+}
+
+fn is_command(line: &str) -> bool {
+    !line.is_empty() && !line.starts_with('#') && !line.starts_with("SCRIPT_DIR=")
 }
 
 #[cfg(test)]

@@ -199,14 +199,17 @@ impl Launcher {
 
     /// Returns whether this is Maelstrom's own script without its jar, as in a clone of a repository that ignores jars.
     pub fn lacks_jar(&self) -> bool {
-        let starts_neighbour = |script: String| {
-            [" lib/maelstrom.jar", "SCRIPT_DIR}/lib/maelstrom.jar"]
-                .iter()
-                .any(|jar| script.contains(jar))
-                && !script.contains("\ncd ")
-        };
-        self.jar().is_none() && std::fs::read_to_string(&self.program).is_ok_and(starts_neighbour)
+        self.jar().is_none()
+            && std::fs::read_to_string(&self.program)
+                .is_ok_and(|script| starts_neighbouring_jar(&script))
     }
+}
+
+fn starts_neighbouring_jar(script: &str) -> bool {
+    [" lib/maelstrom.jar", "SCRIPT_DIR}/lib/maelstrom.jar"]
+        .iter()
+        .any(|jar| script.contains(jar))
+        && !script.contains("\ncd ")
 }
 
 /// The entry of Maelstrom's jar that records its version.

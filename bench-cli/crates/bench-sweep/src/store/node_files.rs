@@ -70,12 +70,16 @@ struct Tables {
 
 /// Returns the sweep of which `folder` is a subfolder, such as `answer/probes` or `check-1`.
 pub(crate) fn enclosing_sweep(folder: &Path) -> Option<&Path> {
-    let is_part = |path: &&Path| {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        [ANSWER_FOLDER, CONFIRM_FOLDER].contains(&&*name) || name.starts_with("check-")
-    };
-    let sweeps = folder.ancestors().filter(is_part).filter_map(Path::parent);
+    let sweeps = folder
+        .ancestors()
+        .filter(|path| is_named_as_part_of_sweep(path))
+        .filter_map(Path::parent);
     sweeps.filter(|sweep| sweep.join(SPEC_FILE).exists()).last()
+}
+
+fn is_named_as_part_of_sweep(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    [ANSWER_FOLDER, CONFIRM_FOLDER].contains(&&*name) || name.starts_with("check-")
 }
 
 impl Snapshot {

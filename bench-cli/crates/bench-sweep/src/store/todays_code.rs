@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bench_analysis::SweepRuns;
 use bench_analysis::Today;
-use bench_data::spec::description::Build;
+use bench_data::spec::description::{Build, SourceTable};
 use bench_data::spec::{Node, SweepSpec};
 use bench_source::{BuildProfile, NodeFiles, NodeFolder, Recipe, Source, Trust, WantedNode};
 
@@ -145,10 +145,6 @@ fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build)
     let (Node::Program(program), Some(table)) = (&spec.node, &build.source) else {
         return None;
     };
-    let has_constants = |start: &PathBuf| {
-        let path = start.join(program);
-        path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
-    };
     let patch_base = runs
         .notes()
         .patch_base
@@ -157,7 +153,7 @@ fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build)
     let with_constants = patch_base
         .into_iter()
         .chain(spec.start(folder))
-        .find(has_constants);
+        .find(|start| has_constants(&start.join(program), table));
     let start = with_constants
         .or_else(|| spec.start(folder))
         .unwrap_or_default();
@@ -180,6 +176,16 @@ fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build)
         Trust::default(),
         true,
     )
-    .inspect_err(|error| log::debug!("{} is not opened: {error:#}", program.display()))
+    .inspect_err(|error| {
+        // The rest may be a build tool's whole stderr.
+        let text = format!("{error:#}");
+        let first_line = text.lines().next().unwrap_or_default();
+        log::debug!("{} is not opened: {first_line}", program.display());
+    })
     .ok()
+}
+
+/// Returns whether `source` is a single file, or a folder with the file of a constant that `table` varies.
+fn has_constants(source: &Path, table: &SourceTable) -> bool {
+    source.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(source))
 }

@@ -126,13 +126,16 @@ impl<'a> Search<'a> {
         };
         // Even without a queue, a value waits half a timeout on average, and then crosses the network.
         let least_median_ms = compared_ms / 2.0 + milliseconds(self.run.settings.latency.mean);
-        let may_be_overloaded = |sample: &Sample<'_>| {
-            self.is_troubled(sample) && median_ms(sample).is_some_and(|ms| ms > least_median_ms)
-        };
 
-        let is_worth_a_run =
-            next_ms >= MIN_STEP * longest_ms as f64 && tried.iter().any(may_be_overloaded);
+        let is_worth_a_run = next_ms >= MIN_STEP * longest_ms as f64
+            && tried
+                .iter()
+                .any(|sample| self.may_be_overloaded(sample, least_median_ms));
         is_worth_a_run.then(|| rounded(next_ms))
+    }
+
+    fn may_be_overloaded(&self, sample: &Sample<'_>, least_median_ms: f64) -> bool {
+        self.is_troubled(sample) && median_ms(sample).is_some_and(|ms| ms > least_median_ms)
     }
 
     /// Returns whether a run has lost values, or was too slow by more than the luck of its slowest value.

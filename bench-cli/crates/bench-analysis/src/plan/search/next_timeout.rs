@@ -69,11 +69,7 @@ impl Search<'_> {
     /// Returns half of the shortest timeout among the `rejected` checks, if all were too slow and messages are to spare.
     /// The line misleads if the max latency varies much between runs.
     pub(super) fn clearly_shorter(&self, rejected: &[&Check], line: &Line) -> Option<u64> {
-        let was_too_slow = |check: &&Check| {
-            let mut correct = check.runs.iter().filter(|run| run.is_ok());
-            correct.any(|run| self.is_too_slow(run, 1.0))
-        };
-        if !rejected.iter().all(was_too_slow) || has_no_effect(line) {
+        if !rejected.iter().all(|check| self.was_too_slow(check)) || has_no_effect(line) {
             return None;
         }
 
@@ -81,6 +77,11 @@ impl Search<'_> {
         let lowest = self.range_ms.map_or(1, |(lowest, _)| lowest);
         let is_open = half >= lowest && self.may_work(half, line);
         (is_open && line.has_messages_to_spare(half)).then_some(half)
+    }
+
+    fn was_too_slow(&self, check: &Check) -> bool {
+        let mut correct = check.runs.iter().filter(|run| run.is_ok());
+        correct.any(|run| self.is_too_slow(run, 1.0))
     }
 
     /// Returns whether the first full run at the source's own timeout met the limits, and had so few msgs/op that

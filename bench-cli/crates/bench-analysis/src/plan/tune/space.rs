@@ -282,20 +282,15 @@ impl Space {
     /// `most` configurations. The two ends of each numeric axis are always included, unless that gives more
     /// than [`MAX_COARSE_GRID`] configurations, in which case a sample is taken.
     pub(super) fn coarse(&self, most: usize) -> Vec<Configuration> {
-        let size = |values: usize| {
-            self.coarse_lengths(values)
-                .into_iter()
-                .fold(1, usize::saturating_mul)
-        };
         let fitting = (2..=MAX_COARSE_VALUES)
             .rev()
-            .find(|&values| size(values) <= most);
+            .find(|&values| self.coarse_size(values) <= most);
         let values = fitting.unwrap_or(2);
         let indices = match fitting {
-            None if size(2) > MAX_COARSE_GRID => {
+            None if self.coarse_size(2) > MAX_COARSE_GRID => {
                 sample(&self.coarse_lengths(2), most.max(1), self.sweep.seed)
             }
-            _ => (0..size(values)).collect(),
+            _ => (0..self.coarse_size(values)).collect(),
         };
         let axes: Vec<Vec<&Choice>> = self.axes.iter().map(|axis| axis.coarse(values)).collect();
         let lengths = self.coarse_lengths(values);
@@ -319,6 +314,13 @@ impl Space {
             points.insert(0, own);
         }
         points
+    }
+
+    /// Counts the configurations of the first round, if a numeric axis has at most `values`.
+    fn coarse_size(&self, values: usize) -> usize {
+        self.coarse_lengths(values)
+            .into_iter()
+            .fold(1, usize::saturating_mul)
     }
 
     /// Counts the values of each axis in the first round, if a numeric one has at most `values`.

@@ -68,6 +68,13 @@ impl Delay<'_> {
             .map(|median| median.max(hop_ms(self.record)));
         usual_ms.is_some_and(|usual| max_ms(self.record) > MIN_FACTOR * usual)
     }
+
+    fn is_floor_for(&self, run: &RunSpec) -> bool {
+        self.cause != Cause::Timeout
+            && self.runs >= TELLING_RUNS
+            && self.misses == self.runs
+            && self.record.run.differs_only_in_timeout(run)
+    }
 }
 
 /// The late values of one variant, within one set of limits.
@@ -139,15 +146,9 @@ impl<'a> LateValues<'a> {
     /// Returns the longest timeout in the series of `run` below which none need be tried: each of several runs there was
     /// late, and not because that timeout is too long.
     pub(crate) fn floor_ms(&self, run: &RunSpec) -> Option<u64> {
-        let is_floor = |delay: &&Delay<'_>| {
-            delay.cause != Cause::Timeout
-                && delay.runs >= TELLING_RUNS
-                && delay.misses == delay.runs
-                && delay.record.run.differs_only_in_timeout(run)
-        };
         self.delays
             .iter()
-            .rfind(is_floor)?
+            .rfind(|delay| delay.is_floor_for(run))?
             .record
             .batch_timeout_ms()
     }
@@ -176,42 +177,37 @@ fn judge<'a>(proof: Proof<'_>, series: &[Attempt<'a>], limit_ms: f64) -> Vec<Del
         let misses = full.iter().filter(|run| max_ms(run) >= limit_ms).count();
         let has_longer_delay = delays.iter().any(Delay::is_by_chance);
 
-        let cause_of = |worst: &Attempt<'a>| {
-            let is_full = worst.length.is_none();
-            let is_by_chance =
-                max_ms(worst.record) >= limit_ms && is_unexpected(worst, series, limit_ms);
-            if !(is_by_chance || is_full && is_far_miss(worst.record, limit_ms)) {
-                return None;
-            }
-            let stands = |overload: &Overload| match overload {
-                Overload::Severe => true,
-                Overload::Mild => !is_full || misses == full.len(),
-                Overload::Partial => !has_longer_delay,
+        // The short runs count only if the full ones show no delay.
+        for is_full in [true, false] {
+            let Some(worst) = worst_attempt(here, is_full) else {
+                continue;
             };
-            match proof
+            let is_by_chance =
+                max_ms(worst.record) >= limit_ms && is_unexpected(&worst, series, limit_ms);
+            if !(is_by_chance || is_full && is_far_miss(worst.record, limit_ms)) {
+                continue;
+            }
+
+            let may_be_always_late = !is_full || misses == full.len();
+            let overload = proof
                 .overloads(worst.variant, &worst.record.run)
                 .into_iter()
-                .find(stands)
-            {
+                .find(|&overload| stands_as_cause(overload, may_be_always_late, has_longer_delay));
+            let cause = match overload {
+                Some(overload) if is_full => Cause::Overload(overload),
                 // A short run ends before a queue shows its size.
-                Some(overload) => is_full.then_some(Cause::Overload(overload)),
-                None if is_by_chance => Some(Cause::Chance),
-                None => Some(Cause::Timeout),
-            }
-        };
-        let worst = |is_full: bool| {
-            let alike = here
-                .iter()
-                .filter(|attempt| attempt.length.is_none() == is_full);
-            let worst = alike.max_by(|a, b| max_ms(a.record).total_cmp(&max_ms(b.record)))?;
-            Some(Delay {
+                Some(_) => continue,
+                None if is_by_chance => Cause::Chance,
+                None => Cause::Timeout,
+            };
+            delays.push(Delay {
                 record: worst.record,
-                cause: cause_of(worst)?,
+                cause,
                 runs: full.len(),
                 misses,
-            })
-        };
-        delays.extend(worst(true).or_else(|| worst(false)));
+            });
+            break;
+        }
     }
 
     if let [only] = &mut Vec::from_iter(delays.iter_mut().filter(|delay| delay.is_by_chance()))[..]
@@ -222,6 +218,24 @@ fn judge<'a>(proof: Proof<'_>, series: &[Attempt<'a>], limit_ms: f64) -> Vec<Del
         only.cause = Cause::Unconfirmed;
     }
     delays
+}
+
+/// Returns the attempt with the highest max, among either the full or the short ones.
+fn worst_attempt<'a>(attempts: &[Attempt<'a>], is_full: bool) -> Option<Attempt<'a>> {
+    attempts
+        .iter()
+        .filter(|attempt| attempt.length.is_none() == is_full)
+        .max_by(|a, b| max_ms(a.record).total_cmp(&max_ms(b.record)))
+        .copied()
+}
+
+/// Returns whether `overload` stands as the cause of a delay, given what the other runs show.
+fn stands_as_cause(overload: Overload, may_be_always_late: bool, has_longer_delay: bool) -> bool {
+    match overload {
+        Overload::Severe => true,
+        Overload::Mild => may_be_always_late,
+        Overload::Partial => !has_longer_delay,
+    }
 }
 
 fn is_far_miss(record: &RunRecord, limit_ms: f64) -> bool {
@@ -235,10 +249,7 @@ fn is_unexpected(late: &Attempt<'_>, series: &[Attempt<'_>], limit_ms: f64) -> b
     others.retain(|other| !other.record.is(late.record));
     let scatter = scatter(&others, limit_ms);
 
-    let is_repetition = |other: &Attempt<'_>| {
-        other.length.is_none() && other.record.run.batch_timeout == late.record.run.batch_timeout
-    };
-    if is_full && others.iter().any(is_repetition) {
+    if is_full && others.iter().any(|other| is_full_repetition(other, late)) {
         // Repetitions say more than a guess from shorter timeouts.
         others.retain(|other| other.record.run.batch_timeout >= late.record.run.batch_timeout);
     }
@@ -267,6 +278,10 @@ fn is_unexpected(late: &Attempt<'_>, series: &[Attempt<'_>], limit_ms: f64) -> b
         max_ms(late.record) > factor * expected_ms
             || is_avoidable && is_far_miss(late.record, limit_ms)
     })
+}
+
+fn is_full_repetition(other: &Attempt<'_>, late: &Attempt<'_>) -> bool {
+    other.length.is_none() && other.record.run.batch_timeout == late.record.run.batch_timeout
 }
 
 /// Returns the factor by which the max of a run may exceed that of its repetitions, by the noise among `runs`.

@@ -101,30 +101,36 @@ impl Case {
     /// Returns variants of this case with one setting simplified, biggest simplification first.
     pub(super) fn shrink_candidates(&self) -> Vec<Case> {
         let mut cases = Vec::new();
-        let mut with = |change: &dyn Fn(&mut Case)| {
-            let mut case = self.clone();
-            change(&mut case);
-            if case != *self {
-                cases.push(case);
-            }
-        };
         for &fault in Fault::ALL {
-            with(&|case| {
+            cases.push(self.changed(|case| {
                 case.settings.nemesis.faults = case.settings.nemesis.faults.without(fault)
-            });
+            }));
         }
-        with(&|case| case.settings.message_faults.loss = 0.0);
-        with(&|case| case.settings.message_faults.duplication = 0.0);
-        with(&|case| case.settings.noise = Noise::Idle);
-        with(&|case| case.settings.latency.distribution = LatencyDistribution::Constant);
-        with(&|case| case.settings.node_count = case.settings.node_count.div_ceil(2));
-        // Remove one node, but keep at least two: a single node sends no messages.
-        with(&|case| case.settings.node_count -= usize::from(case.settings.node_count > 2));
-        with(&|case| case.settings.concurrency = Concurrency::PerNode(1));
-        with(&|case| case.settings.time_limit = Duration::from_secs(1));
-        with(&|case| case.settings.rate = 1.0_f64.max((case.settings.rate / 2.0).floor()));
-        with(&|case| case.settings.topology = Topology::Grid);
+        cases.extend([
+            self.changed(|case| case.settings.message_faults.loss = 0.0),
+            self.changed(|case| case.settings.message_faults.duplication = 0.0),
+            self.changed(|case| case.settings.noise = Noise::Idle),
+            self.changed(|case| case.settings.latency.distribution = LatencyDistribution::Constant),
+            self.changed(|case| case.settings.node_count = case.settings.node_count.div_ceil(2)),
+            // Remove one node, but keep at least two: a single node sends no messages.
+            self.changed(|case| {
+                case.settings.node_count -= usize::from(case.settings.node_count > 2)
+            }),
+            self.changed(|case| case.settings.concurrency = Concurrency::PerNode(1)),
+            self.changed(|case| case.settings.time_limit = Duration::from_secs(1)),
+            self.changed(|case| {
+                case.settings.rate = 1.0_f64.max((case.settings.rate / 2.0).floor())
+            }),
+            self.changed(|case| case.settings.topology = Topology::Grid),
+        ]);
+        cases.retain(|case| case != self);
         cases
+    }
+
+    fn changed(&self, change: impl FnOnce(&mut Case)) -> Case {
+        let mut case = self.clone();
+        change(&mut case);
+        case
     }
 
     /// Returns the command that reruns and checks this case.

@@ -50,13 +50,14 @@ pub fn reduce(case: &Case, failure: &CaseFailure) -> (Case, CaseFailure) {
         |(case, _)| case.shrink_candidates(),
         |candidate, (_, failure)| {
             left = left.checked_sub(1)?;
-            let is_alike = |other: &CaseFailure| {
-                std::mem::discriminant(other) == std::mem::discriminant(failure)
-            };
-            let failure = candidate.check().err().filter(is_alike)?;
-            Some((candidate, failure))
+            let other = candidate.check().err()?;
+            is_same_kind(&other, failure).then_some((candidate, other))
         },
     )
+}
+
+fn is_same_kind(one: &CaseFailure, other: &CaseFailure) -> bool {
+    std::mem::discriminant(one) == std::mem::discriminant(other)
 }
 
 #[cfg(test)]

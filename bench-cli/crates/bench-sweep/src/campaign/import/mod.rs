@@ -393,15 +393,8 @@ fn is_link(path: &Path) -> bool {
 
 /// Lists the runs of `paths`, each once.
 pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
-    // A shell's `store/broadcast/*` includes the link.
-    let is_globbed = |link: &PathBuf| {
-        is_link(link)
-            && paths
-                .iter()
-                .any(|it| !is_link(it) && it.parent() == link.parent())
-    };
     let mut runs = Vec::new();
-    for path in paths.iter().filter(|path| !is_globbed(path)) {
+    for path in paths.iter().filter(|path| !is_globbed_link(path, paths)) {
         let (found, shown) = (StoredRun::all_in(path), path.display());
         ensure!(
             path.exists(),
@@ -421,6 +414,14 @@ pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
         expanded.extend(run.or_saved_runs()?);
     }
     Ok(expanded)
+}
+
+/// Returns whether `path` is a link beside a run of `paths`. A shell's `store/broadcast/*` includes the link.
+fn is_globbed_link(path: &Path, paths: &[PathBuf]) -> bool {
+    is_link(path)
+        && paths
+            .iter()
+            .any(|it| !is_link(it) && it.parent() == path.parent())
 }
 
 /// Gives each record its batch timeout and its series, which is `label` or else its design. Runs that agree in

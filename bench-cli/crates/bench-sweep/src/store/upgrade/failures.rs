@@ -35,10 +35,6 @@ fn has_blamed_node(runs: &SweepRuns, failed: &RunRecord) -> bool {
     let mut controls = runs.controls().filter(|control| {
         control.is_result() && control.settings().recovery <= failed.settings().recovery
     });
-    let is_doubled = |control: &RunRecord| {
-        is_variation_of(&control.run, &failed.run)
-            && control.run.batch_timeout == failed.run.batch_timeout.map(|timeout| 2 * timeout)
-    };
 
     match Symptom::of(failed) {
         // Its control run with a longer recovery has lost values too.
@@ -46,10 +42,16 @@ fn has_blamed_node(runs: &SweepRuns, failed: &RunRecord) -> bool {
         Symptom::Crash => controls.any(|control| {
             is_idle_repetition(control, failed) && Symptom::of(control) != Symptom::Crash
         }),
-        Symptom::Refusal => controls
-            .any(|control| is_doubled(control) && control.failed_share() <= failed.failed_share()),
+        Symptom::Refusal => controls.any(|control| {
+            has_doubled_timeout(control, failed) && control.failed_share() <= failed.failed_share()
+        }),
         _ => false,
     }
+}
+
+fn has_doubled_timeout(control: &RunRecord, failed: &RunRecord) -> bool {
+    is_variation_of(&control.run, &failed.run)
+        && control.run.batch_timeout == failed.run.batch_timeout.map(|timeout| 2 * timeout)
 }
 
 fn is_idle_repetition(control: &RunRecord, failed: &RunRecord) -> bool {

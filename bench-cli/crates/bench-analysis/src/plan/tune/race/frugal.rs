@@ -51,24 +51,32 @@ impl Race {
             self.has_headroom(index) && own.is_none_or(|own| !self.wins_by_noise(index, own))
         });
         let best = *safe.first()?;
-        let is_as_good = |&own: &usize| {
-            self.is_own(own) && self.score(own) * (1.0 - MIN_GAIN) <= self.score(best)
-        };
-        Some(safe.into_iter().find(is_as_good).unwrap_or(best))
+        let as_good = safe
+            .into_iter()
+            .find(|&index| self.is_own_and_as_good(index, best));
+        Some(as_good.unwrap_or(best))
+    }
+
+    fn is_own_and_as_good(&self, index: usize, best: usize) -> bool {
+        self.is_own(index) && self.score(index) * (1.0 - MIN_GAIN) <= self.score(best)
     }
 
     /// Returns whether only noise can make a candidate beat `own`: a shorter batch timeout should need more messages.
     fn wins_by_noise(&self, index: usize, own: usize) -> bool {
-        let is_shorter = |axis| {
-            self.value(axis, index) < self.value(axis, own)
-                && self
-                    .lines(axis)
-                    .iter()
-                    .any(|line| line.contains(&index) && line.contains(&own))
-        };
         self.metric == Metric::MsgsPerOp
-            && self.space.timeout_axis().is_some_and(is_shorter)
+            && self
+                .space
+                .timeout_axis()
+                .is_some_and(|axis| self.is_lower_on_same_line(axis, index, own))
             && !self.is_worse(own, index)
+    }
+
+    fn is_lower_on_same_line(&self, axis: usize, index: usize, other: usize) -> bool {
+        self.value(axis, index) < self.value(axis, other)
+            && self
+                .lines(axis)
+                .iter()
+                .any(|line| line.contains(&index) && line.contains(&other))
     }
 
     fn runs(&self, index: usize) -> u32 {

@@ -43,14 +43,9 @@ impl Race {
         let leader = self.leader();
         let runs = |index: usize| self.candidates[index].records.len() as u32;
         let most = |index: usize| if self.passes(index) { leading } else { unclear };
-        let may_win = |index: usize| {
-            leader.is_none_or(|leader| {
-                let is_better = self.score(index) < self.score(leader) * (1.0 - MIN_DIFFERENCE);
-                index == leader || is_better && !self.is_worse(index, leader)
-            })
-        };
-        let mut open =
-            self.ranked(|index| !self.is_out(index) && runs(index) < most(index) && may_win(index));
+        let mut open = self.ranked(|index| {
+            !self.is_out(index) && runs(index) < most(index) && self.may_win(index, leader)
+        });
         if let (None, Some(&best)) = (leader, open.first()) {
             open.retain(|&index| self.score(index) <= self.score(best) * PLAINLY_WORSE);
         }
@@ -59,5 +54,12 @@ impl Race {
             .iter()
             .map(|&index| (index, (2 * runs(index)).clamp(1, most(index))))
             .collect()
+    }
+
+    fn may_win(&self, index: usize, leader: Option<usize>) -> bool {
+        leader.is_none_or(|leader| {
+            let is_better = self.score(index) < self.score(leader) * (1.0 - MIN_DIFFERENCE);
+            index == leader || is_better && !self.is_worse(index, leader)
+        })
     }
 }

@@ -171,12 +171,8 @@ pub(super) struct Suspect {
 
 impl Suspect {
     pub(crate) fn all(spec: &SweepSpec) -> Vec<Suspect> {
-        let of_node = |parameter: &&Parameter| match parameter {
-            Parameter::BatchTimeout => !spec.has_batcher,
-            other => matches!(other, Parameter::User(_)),
-        };
         varying(spec)
-            .filter(of_node)
+            .filter(|parameter| is_for_node(parameter, spec))
             .map(|parameter| Suspect {
                 parameter: parameter.clone(),
                 has_differed: false,
@@ -275,6 +271,13 @@ impl Suspect {
         self.effect = Some(effect);
         Ok((effect == Effect::Absent)
             .then(|| IgnoredParameter::new(spec, &self.parameter, example)))
+    }
+}
+
+fn is_for_node(parameter: &Parameter, spec: &SweepSpec) -> bool {
+    match parameter {
+        Parameter::BatchTimeout => !spec.has_batcher,
+        other => matches!(other, Parameter::User(_)),
     }
 }
 
