@@ -6,7 +6,8 @@ use std::process::{Command, Output};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fake, fixtures, program, records, stderr, tools};
 
-const GRID: &str = "--batch-timeout 100,200,400 --runs 1 --node-env T={batch_timeout_ms}";
+const GRID: &str =
+    "--node-count 2 --batch-timeout 100,200,400 --runs 1 --node-env T={batch_timeout_ms}";
 const DROP: &str = "--drop-timeout 400";
 
 /// A finished sweep in `results/grid`, with logs.

@@ -63,12 +63,13 @@ fn variants() -> Vec<Variant> {
 
 #[test]
 fn slow_sweep_and_import_agree_whichever_key_is_missing() {
-    let place = Place::new();
+    // Beside the script, the files would be part of the node, which a sweep examines after each run.
+    let (place, files) = (Place::new(), Place::new());
     let variants = variants();
     assert!(variants.len() > 1000, "{}", variants.len());
     for (number, variant) in (1..).zip(&variants) {
         fs::write(
-            place.path(&format!("{number}.edn")),
+            files.path(&format!("{number}.edn")),
             variant.results.to_string(),
         )
         .unwrap();
@@ -81,7 +82,7 @@ fn slow_sweep_and_import_agree_whichever_key_is_missing() {
         variants.len()
     );
     let mut sweep = place.bench(&words.split_whitespace().collect::<Vec<_>>());
-    let output = sweep.env("FILES", place.path("")).output().unwrap();
+    let output = sweep.env("FILES", files.path("")).output().unwrap();
     let rows = place.records();
     assert_eq!(rows.len(), variants.len(), "{}", stderr(&output));
 
@@ -92,7 +93,7 @@ fn slow_sweep_and_import_agree_whichever_key_is_missing() {
             results,
             is_invalid,
         } = &variants[number - 1];
-        let runs = import::find(&[place.path(&format!("{number}.edn"))]);
+        let runs = import::find(&[files.path(&format!("{number}.edn"))]);
         let imported = runs.and_then(|runs| runs[0].record()).ok();
 
         let passes = |record: &RunRecord| record.is_ok() && record.has_verdict();
