@@ -18,7 +18,7 @@
 //! never passes with only one such run, or if a run lacks a limited metric or says nothing about the node.
 //!
 //! The bounds assume roughly normal noise, which is false for a metric with rare outliers. So a timeout never
-//! passes if any run reached a limit, and always passes with [`PROOF`] runs that are all below the limits.
+//! passes if any run reached a limit, and always passes with [`PROOF`](super::PROOF) runs that are all below the limits.
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;

@@ -18,7 +18,7 @@ pub enum TuningHint {
     ManyHops(u32),
     /// Batches leave before their timer.
     EarlyBatches,
-    /// The source has [other timers](crate::SweepRuns::other_timers).
+    /// The source has [other timers](crate::runs::Notes::other_timers).
     OtherTimer,
 }
 

@@ -1,4 +1,4 @@
-//! The runs that a [proof](super::prove) still needs. Our own runner makes them under every engine, since Maelstrom
+//! The runs that a [proof](crate::Proof) still needs. Our own runner makes them under every engine, since Maelstrom
 //! takes neither a seed nor a plan.
 
 use std::time::Duration;

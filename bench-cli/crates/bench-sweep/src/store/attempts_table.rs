@@ -35,10 +35,10 @@ pub(crate) struct AttemptsTable {
     #[serde(rename = "abridged")]
     pub(crate) skip_reason: Option<SkipReason>,
     pub(crate) ignored: Option<IgnoredFinding>,
-    /// See [`SweepRuns::batches`] and [`SweepRuns::timer`].
+    /// See [`bench_analysis::runs::Notes::batches`] and [`bench_analysis::runs::Notes::timer`].
     pub(crate) batches: Option<bool>,
     pub(crate) timer: Option<String>,
-    /// See [`SweepRuns::former_timeouts_ms`].
+    /// See [`bench_analysis::runs::Notes::former_timeouts_ms`].
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) former_timeouts_ms: BTreeSet<u64>,
     /// The last typed list of timeouts, if all of them were new.
