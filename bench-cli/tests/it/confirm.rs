@@ -151,7 +151,7 @@ fn slow_confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() 
 }
 
 #[test]
-fn a_confirmation_that_was_killed_before_its_first_row_is_resumed() {
+fn slow_a_confirmation_that_was_killed_before_its_first_row_is_resumed() {
     let place = Place::new();
     let run = |command: &str| bench(place.0.path(), command);
     let sweep = "sweep --engine simulated --node-count 3 --time-limit 2s --batch-timeout 100 --max-latency 5s --out out -q";

@@ -78,7 +78,7 @@ fn slow_each_strategy_gets_its_timeout_at_each_setting_and_every_output_has_the_
 }
 
 #[test]
-fn the_cheapest_strategy_wins_although_another_was_confirmed_later() {
+fn slow_the_cheapest_strategy_wins_although_another_was_confirmed_later() {
     let place = Place::new();
     for (folder, strategies) in [("first", "hub,tree"), ("last", "tree,hub")] {
         let screen = run(

@@ -55,7 +55,7 @@ fn a_plan_has_the_quick_compiler_only_if_it_says_so() {
 }
 
 #[test]
-fn the_command_that_repeats_a_row_of_0_2_keeps_the_default_compilers() {
+fn slow_the_command_that_repeats_a_row_of_0_2_keeps_the_default_compilers() {
     if !has(Tool::Python) {
         return;
     }

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_random_node_rarely_gets_a_needless_version_and_a_large_change_is_noticed() {
+    fn slow_a_random_node_rarely_gets_a_needless_version_and_a_large_change_is_noticed() {
         let found =
             [1, 2].map(|known_runs| [0.0, 0.5, 1.0].map(|growth| versions(known_runs, growth)));
         println!(
