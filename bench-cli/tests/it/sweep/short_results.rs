@@ -63,7 +63,7 @@ fn variants() -> Vec<Variant> {
 
 #[test]
 fn slow_sweep_and_import_agree_whichever_key_is_missing() {
-    // Beside the script, the files would be part of the node, which a sweep examines after each run.
+    // In the script's folder, the files would count as part of the node, and be checked after each run.
     let (place, files) = (Place::new(), Place::new());
     let variants = variants();
     assert!(variants.len() > 1000, "{}", variants.len());

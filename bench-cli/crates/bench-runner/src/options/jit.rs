@@ -11,12 +11,12 @@ use super::jvm::{OPTION_VARIABLES, may_choose_compiler};
 /// With this variable and value, a simulated run keeps the defaults of every runtime. The node does not see it.
 pub const DEFAULT_JIT: (&str, &str) = ("BENCH_CLI_JIT", "default");
 
-/// These choose no garbage collector, since a JVM that is given two does not start.
+/// Limits the JVM to its C1 compiler. Sets no garbage collector, since the JVM does not start if a script sets another.
 const QUICK_JVM: (&str, &str) = (
     "JDK_JAVA_OPTIONS",
     "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=10",
 );
-/// A method that is often called is not compiled again.
+/// Stops .NET from recompiling hot methods.
 const QUICK_DOTNET: (&str, &str) = ("DOTNET_TC_CallCounting", "0");
 
 /// Gives `command` the quick compilers if the run `wants_quick_jit`, and the user has not decided otherwise.

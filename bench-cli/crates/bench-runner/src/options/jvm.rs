@@ -1,4 +1,4 @@
-//! What a user may have chosen in the options of a JVM.
+//! Detects whether the user's JVM options already choose a compiler or a garbage collector.
 
 /// The variables from which a JVM takes options.
 pub const OPTION_VARIABLES: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];

@@ -38,7 +38,7 @@ pub(super) fn copy_dependencies(users: &Path, ours: &Path) -> io::Result<()> {
     fs::rename(draft.path(), ours)
 }
 
-/// Copies files with the order of their times, by which Cargo tells what is fresh. Takes their size from `room`.
+/// Copies files, and backdates all by the same amount, since Cargo compares their times. Takes their size from `room`.
 fn copy_folder(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
     fs::create_dir(to)?;
     for entry in fs::read_dir(from)? {

@@ -229,7 +229,7 @@ fn worst_attempt<'a>(attempts: &[Attempt<'a>], is_full: bool) -> Option<Attempt<
         .copied()
 }
 
-/// Returns whether `overload` stands as the cause of a delay, given what the other runs show.
+/// Returns whether `overload` can explain a delay.
 fn stands_as_cause(overload: Overload, may_be_always_late: bool, has_longer_delay: bool) -> bool {
     match overload {
         Overload::Severe => true,

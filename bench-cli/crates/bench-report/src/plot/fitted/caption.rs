@@ -116,7 +116,7 @@ impl Caption {
         self.add(Some(KeySymbol::Curve(look)), &name, NAME_FONT, INK);
     }
 
-    /// Adds a sample of a line, and a `value` in its colour. The `label` comes before the value if there is room.
+    /// Adds a legend entry with a `value` in the series' colour. The `label` comes before the value if there is room.
     pub(crate) fn add_value(&mut self, look: Look, label: &str, value: &str) {
         let mut text = format!("{label} {value}");
         if MARK_WIDTH + SYMBOL_GAP + pixels(&text, VALUE_FONT) > self.width {

@@ -15,7 +15,7 @@ pub(crate) struct KnownCost {
 }
 
 impl KnownCost {
-    /// Returns whether the machine has managed more operations than `earlier`, when it may have been busy.
+    /// Returns whether this has a higher share of operations than `earlier`, which may come from a busy machine.
     pub(crate) fn corrects(&self, earlier: &KnownCost) -> bool {
         self.share_of_operations > earlier.share_of_operations
     }

@@ -43,7 +43,7 @@ impl OperationsAlone {
         self.recalled.insert(planned, share);
     }
 
-    /// Raises a recalled share that a run beside others has clearly exceeded.
+    /// Raises the cached share of operations if a parallel run has clearly exceeded it.
     pub(crate) fn count_in_parallel(&mut self, Operations { made, planned }: Operations) {
         if let Some(recalled) = self.recalled.get_mut(&planned) {
             let luck = (MAX_DEVIATIONS - 1.0) * deviation_of_operations(planned as f64);
