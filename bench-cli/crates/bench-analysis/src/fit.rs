@@ -30,6 +30,8 @@ pub struct Fit {
     /// The line that theory predicts, for this repository's strategies.
     pub model: Option<LatencyModel>,
     range: RangeInclusive<f64>,
+    /// The step to which the metric is rounded.
+    resolution: f64,
     is_linear: Option<bool>,
     /// Where the line deviates from the measured means. `None` if the line is close to the mean of every
     /// configuration, or if noise explains the deviations.
@@ -102,6 +104,7 @@ impl Fit {
             outliers,
             model: None,
             range: xs.min..=xs.max,
+            resolution: 0.0,
             is_linear,
             misses: if is_linear == Some(true) {
                 None
@@ -153,6 +156,7 @@ impl Fit {
             None
         };
         Ok(Fit {
+            resolution: metric.resolution(),
             left_out: series.values(plain).len() - fit.line.count,
             model: modelled.and_then(|quantile| series.latency_model(quantile)),
             ..fit
@@ -214,19 +218,27 @@ impl Fit {
 
     /// Returns the value that the equation gives at `x`.
     pub fn at(&self, x: f64) -> f64 {
+        self.line.at(self.regressor(x))
+    }
+
+    /// Converts `x` to the variable in which [`Fit::line`] is straight.
+    fn regressor(&self, x: f64) -> f64 {
         match self.shape {
-            Shape::Linear => self.line.at(x),
-            Shape::Inverse => self.line.at(x.recip()),
+            Shape::Linear => x,
+            Shape::Inverse => x.recip(),
         }
     }
 
     /// Returns whether the slope's margin is over half of the slope, and large enough to matter. A slope of
     /// 0.001 ± 0.002 is known well.
     pub fn is_uncertain(&self) -> bool {
-        let (start, end) = self.range.clone().into_inner();
-        let margin = self.line.slope_margin();
+        let start = self.regressor(*self.range.start());
+        let end = self.regressor(*self.range.end());
         let middle = self.line.at(f64::midpoint(start, end));
-        margin > self.line.slope.abs() / 2.0 && margin * (end - start) > misses::tolerance(middle)
+        let tolerance = misses::relative_tolerance(middle).max(self.resolution);
+
+        let margin = self.line.slope_margin();
+        margin > self.line.slope.abs() / 2.0 && margin * (end - start).abs() > tolerance
     }
 
     /// Returns whether the robust line is outside the least-squares intervals, by more than [`NEGLIGIBLE`].
@@ -304,6 +316,27 @@ mod tests {
             (Some(true), 50.0..=800.0)
         );
         assert_eq!(fit.model.unwrap().slope, 1.0..=1.0);
+    }
+
+    #[test]
+    fn a_flat_line_is_uncertain_only_if_its_runs_scatter() {
+        let is_uncertain = |metric: Metric, scatter: f64| {
+            let mut records = Vec::new();
+            for timeout in [100, 200, 400] {
+                for factor in [1.0 - scatter, 1.0, 1.0 + scatter] {
+                    let mut record = with_max(timeout, 1, (1000.0 * factor) as u64);
+                    record.metrics_mut().msgs_per_op = Some(0.5 * factor);
+                    records.push(record);
+                }
+            }
+            let fit = Fit::of(&Series::group(&records)[0], metric).unwrap();
+            fit.is_uncertain()
+        };
+
+        for metric in [Metric::Max, Metric::MsgsPerOp] {
+            assert!(!is_uncertain(metric, 0.01), "{metric:?}");
+            assert!(is_uncertain(metric, 0.5), "{metric:?}");
+        }
     }
 
     #[test]

@@ -11,7 +11,12 @@ const SIGNIFICANCE: f64 = 0.05;
 
 /// Returns how far a line may be from a latency in milliseconds: a tenth of it, or the 1 ms to which it is rounded.
 pub fn tolerance(latency_ms: f64) -> f64 {
-    (0.1 * latency_ms.abs()).max(1.0)
+    relative_tolerance(latency_ms).max(1.0)
+}
+
+/// Returns how far a line may be from a `value` that is not rounded.
+pub fn relative_tolerance(value: f64) -> f64 {
+    0.1 * value.abs()
 }
 
 /// Returns the distance of `line` from the mean of `group`, in units of the [`tolerance`].
