@@ -155,18 +155,11 @@ impl BestTimeouts {
 
     /// Counts the rows of a sweep's table in which one of its `answers` is a pass.
     pub fn rows_with_pass(answers: &[&ChallengeResult<'_, '_>]) -> usize {
-        let mut rows = HashSet::new();
-        for answer in answers
+        let rows: HashSet<Settings> = answers
             .iter()
             .filter(|answer| answer.outcome.passed().is_some())
-        {
-            let mut settings = answer.scenario.settings.clone();
-            // `tune` chooses among the topologies, so they share a row.
-            if is_tuned(answer.conclusions) {
-                settings.topology = Settings::default().topology;
-            }
-            rows.insert(settings);
-        }
+            .map(|answer| row_of(&answer.scenario, answer.conclusions))
+            .collect();
         rows.len()
     }
 
@@ -196,10 +189,6 @@ impl<'s> PlacedEntry<'s> {
             if own.bounds != limits.bounds {
                 continue;
             }
-            let mut settings = run.settings.clone();
-            if only_topology.is_some() || is_tuned(sweep) {
-                settings.topology = Settings::default().topology;
-            }
             let design = Design {
                 sweep: label,
                 name: if takes_label && run.node != Node::Bundled {
@@ -211,7 +200,7 @@ impl<'s> PlacedEntry<'s> {
                 topology: only_topology.cloned(),
             };
             placed.push(PlacedEntry {
-                settings,
+                settings: row_of(run, sweep),
                 design,
                 best,
             });
@@ -268,6 +257,18 @@ fn setting_labels(all: &[&Settings]) -> Vec<String> {
         labels.push(parts.join(", "));
     }
     labels
+}
+
+/// Returns the settings that identify the row of `run`. The topology is left out if `sweep` has only one, or if `tune`
+/// chooses among them.
+fn row_of(run: &RunSpec, sweep: &Conclusions<'_>) -> Settings {
+    let mut settings = run.settings.clone();
+    let mut scenarios = sweep.scenarios().iter();
+    if is_tuned(sweep) || scenarios.all(|other| other.run().settings.topology == settings.topology)
+    {
+        settings.topology = Settings::default().topology;
+    }
+    settings
 }
 
 fn is_tuned(sweep: &Conclusions<'_>) -> bool {
