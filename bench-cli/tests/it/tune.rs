@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Output;
+use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use bench_data::record::Quantile;
@@ -166,6 +166,32 @@ fn slow_a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     let (said, whole) = within("", "two");
     assert!(said.contains("ended: further runs are unlikely"), "{said}");
     assert!(whole.len() > first.len() && whole.iter().all(|record| resumed.contains(record)));
+}
+
+#[test]
+fn slow_a_killed_search_is_unfinished() {
+    let place = common::Place::new();
+    let settings =
+        "--engine simulated --strategy hub --node-count 5 --rate 50 --time-limit 5s --latency 20ms";
+    let command = format!("tune {settings} --max-latency 500ms --runs 10000 --out out");
+    let mut search = place
+        .bench(&Vec::from_iter(command.split(' ')))
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    while !place.path("out/check-1").exists() {
+        assert_eq!(search.try_wait().unwrap(), None);
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    search.kill().unwrap();
+    search.wait().unwrap();
+
+    let said = stdout(&bench(place.0.path(), "plot out"));
+    assert!(
+        said.contains("has not finished") && said.contains(" tune "),
+        "{said}"
+    );
 }
 
 /// After --force, no run or check of the earlier search remains.

@@ -29,7 +29,7 @@ const MIN_INTERVAL_FACTOR: u32 = 20;
 pub(crate) struct LiveReport {
     directory: PathBuf,
     limits: LimitArgs,
-    /// `tune` notes in its folder that it is unfinished only when it stops.
+    /// `tune` notes in its folder that it is unfinished only after its first wave.
     is_tune: bool,
     /// When the last update began, and the interval until the next.
     last: Option<(Instant, Duration)>,

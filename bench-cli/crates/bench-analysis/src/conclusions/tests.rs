@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::advice::LimitVerdict;
 use crate::decision::Choice;
-use crate::runs::{Confirmation, Purpose};
+use crate::runs::{Confirmation, Purpose, Searcher};
 
 static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3d()]);
 
@@ -65,6 +65,22 @@ fn each_scenario_has_its_own_decision_on_any_axis() {
             ["3d with 5 nodes: hub at 200 ms", "3d with 25 nodes: none"]
         );
     }
+}
+
+/// The leader of many candidates may only have been lucky.
+#[test]
+fn an_unfinished_tune_recommends_nothing_before_its_check() {
+    let mut runs = SweepRuns::from_rows(&swept(&[5], &[100, 200]));
+    assert!(has_recommendation(&runs));
+
+    runs.missing_data_mut().unfinished_search = Some(Searcher::Tune);
+    assert!(!has_recommendation(&runs));
+}
+
+fn has_recommendation(runs: &SweepRuns) -> bool {
+    conclude(runs, View::new(&*LIMITS))
+        .decisions()
+        .any(|(_, decision)| decision.recommendation().is_some())
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::lateness::Trouble;
 use crate::passing::ConfigurationVerdict;
 use crate::proof::{Delay, ProofResult};
 use crate::runs::SkipReason;
-use crate::runs::{NodeVariant, PartitionKind};
+use crate::runs::{NodeVariant, PartitionKind, Searcher};
 
 #[derive(Clone, Debug)]
 pub enum ChallengeOutcome<'a> {
@@ -239,6 +239,7 @@ impl<'a> Doubt<'a> {
         // A forecast begins only after the search for the node's own timeout has ended.
         let is_searching =
             sweep.missing_data().unfinished_search.is_some() && sweep.forecasts().is_empty();
+        let is_tuning = sweep.missing_data().unfinished_search == Some(Searcher::Tune);
         let has_other_values = decision.as_it_is().is_none() && !decision.is_settled();
         let lacks_rows = sweep.missing_data().unfinished_grid.is_some()
             && sweep.variant() == NodeVariant::ORIGINAL
@@ -246,6 +247,7 @@ impl<'a> Doubt<'a> {
 
         match decision.choice() {
             _ if decision.ignores_parameter() => Some(Doubt::NoEffect),
+            Choice::Best(_) if is_tuning => Some(Doubt::of_unfinished(sweep, limits)),
             Choice::Best(_) => Some(Doubt::Unconfirmed),
             _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),
             _ if decision.hopeless_delay().is_some() => None,

@@ -7,7 +7,7 @@ use statrs::statistics::Statistics as _;
 use super::{Candidate, Choice, Decision, Grade};
 use crate::SweepRuns;
 use crate::passing::ConfigurationVerdict;
-use crate::runs::{Confirmation, PartitionKind};
+use crate::runs::{Confirmation, PartitionKind, Searcher};
 
 /// The smallest relative improvement that is worth a change.
 pub const MIN_GAIN: f64 = 0.03;
@@ -33,11 +33,10 @@ impl<'a> Recommendation<'a> {
     /// Chooses among the candidates of `decision`, which are configurations of `sweep`.
     pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Recommendation<'a>> {
         let limits = decision.limits();
-        let is_tuned = sweep
-            .notes()
-            .tuned
-            .as_ref()
-            .is_some_and(|tuned| tuned.bounds == limits.bounds);
+        let is_tuned = match &sweep.notes().tuned {
+            Some(tuned) => tuned.bounds == limits.bounds,
+            None => sweep.missing_data().unfinished_search == Some(Searcher::Tune),
+        };
         let as_written = as_written(decision, sweep);
         let mut confirmed = decision.confirmed_of_each_strategy(sweep).into_iter();
         let confirmed = if is_tuned {

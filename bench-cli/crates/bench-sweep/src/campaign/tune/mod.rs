@@ -297,14 +297,12 @@ impl Planning for Search {
     fn store(
         &self,
         stored: Snapshot,
-        next_steps: &NextSteps,
+        _next_steps: &NextSteps,
         attempts: &mut SweepRuns,
         _has_skipped_timeouts: bool,
         _options: &Options,
     ) -> anyhow::Result<Snapshot> {
-        if next_steps.wave.is_some() {
-            return Ok(stored);
-        }
+        // The command may be killed during the next wave, and its race must not pass for a finished grid.
         let is_unfinished = self.tuner.ending().is_none();
         attempts.missing_data_mut().unfinished_search = is_unfinished.then_some(Searcher::Tune);
         attempts_table::write(stored, attempts)
