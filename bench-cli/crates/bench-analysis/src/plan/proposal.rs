@@ -13,7 +13,7 @@ use crate::decision::{Decision, Decisions};
 use crate::passing::{Judge, NextRun};
 use crate::runs::NodeVariant;
 
-/// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
+/// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to a rival.
 pub(crate) fn has_objection(
     sweep: &SweepRuns,
     variant: NodeVariant,
@@ -38,7 +38,8 @@ pub(crate) fn has_objection(
     let mut checks = runs
         .checks()
         .iter()
-        .filter(|check| check.limits.bounds == *bounds);
+        .filter(|check| check.limits.bounds == *bounds)
+        .filter(|check| check.planned().is_ok_and(|run| are_rivals(&run, proposed)));
     checks.any(|check| {
         let is_open = !check.is_complete() || is_inconclusive(&check.runs, limits);
         Some(check.timeout_ms()) != proposed.batch_timeout_ms()
@@ -107,4 +108,48 @@ pub(super) fn timer_behind_batcher(sweep: &SweepRuns) -> Option<String> {
         .iter()
         .find(|(name, _)| name == TIMER)?;
     Some(value.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use bench_data::spec::SweepSpec;
+    use bench_runner::options::engine::EngineKind;
+    use node::StrategyKind;
+
+    use super::*;
+    use crate::runs::{Check, Searcher};
+
+    fn spec_of(strategy: StrategyKind, timeout_ms: u64) -> SweepSpec {
+        let timeout = Duration::from_millis(timeout_ms);
+        SweepSpec::bundled(EngineKind::Maelstrom, &[strategy], &[timeout])
+    }
+
+    #[test]
+    fn a_check_of_another_timeout_speaks_only_against_its_own_design() {
+        let limits = Limits::of_3d();
+        let mut spec = spec_of(StrategyKind::Hub, 400);
+        spec.limits = vec![limits.clone()];
+        let mut sweep = SweepRuns::default();
+        sweep.add_check(Check::new(
+            Searcher::Sweep,
+            "check-1".into(),
+            spec,
+            Vec::new(),
+        ));
+
+        for (strategy, timeout_ms, expected) in [
+            (StrategyKind::Hub, 400, false),
+            (StrategyKind::Hub, 450, true),
+            (StrategyKind::Tree, 50, false),
+        ] {
+            let proposed = spec_of(strategy, timeout_ms).first_run().unwrap();
+            assert_eq!(
+                has_objection(&sweep, NodeVariant::ORIGINAL, &proposed, &limits),
+                expected,
+                "{strategy:?} at {timeout_ms} ms"
+            );
+        }
+    }
 }
