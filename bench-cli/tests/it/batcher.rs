@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use crate::common::built::edited_go_program;
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixture_node, records, stdout};
+use crate::common::{Place, fixture_node, records, stderr, stdout};
 use crate::source_helpers::says;
 
 const SMALL: &str =
@@ -156,7 +156,14 @@ fn slow_the_line_of_a_forecast_has_three_timeouts() {
     let place = forwarder(&[]);
     let limits = "--max-msgs-per-op 0.45 --max-latency 180ms";
     let sweep = format!("sweep --source . {SMALL} --node-count 2 {limits} --out out");
-    says(&place, &sweep, 0, "if your node batched");
+    let mut first = place.bench(&Vec::from_iter(sweep.split(' ')));
+    first.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+    let first = first.env("RUST_LOG", "info").output().unwrap();
+    let said = stdout(&first) + &stderr(&first);
+    assert!(first.status.success(), "{said}");
+    assert_says(&said, &["if your node batched"]);
+    assert!(!said.contains("repeating a stored run"), "{said}");
+
     let batched = records(&place.path("out/answer/batcher"));
     let timeouts: BTreeSet<u64> = batched
         .iter()

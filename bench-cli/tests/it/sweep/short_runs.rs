@@ -103,7 +103,8 @@ fn slow_after_an_upgrade_a_stored_run_shows_a_change() {
     assert_eq!(sweep(&project, "", "--node-count 2").0, 0);
 
     upgrade(&project);
-    let messages = sweep(&project, "", "--node-count 2").1;
+    let messages = sweep(&project, "RUST_LOG=info", "--node-count 2").1;
+    assert!(messages.contains("repeating a stored run"), "{messages}");
     assert!(messages.contains("nothing to measure") && !messages.contains("only the files"));
 
     upgrade(&project);

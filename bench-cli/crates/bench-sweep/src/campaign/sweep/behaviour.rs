@@ -41,6 +41,10 @@ impl Repetitions {
             return Behaviour::Unknown;
         }
         let noted = measured.note.and_then(|note| {
+            // The spec of a forecast has a batcher, so it cannot give the witness of its sweep.
+            if today.is_noted_in(note) {
+                return Some((today.clone(), note));
+            }
             let witness = Witness::from_note(&options.kept_node, &options.programs, spec, note)?;
             Some((witness, note))
         });
@@ -88,6 +92,7 @@ impl Repetitions {
         if let Some((_, behaviour)) = repeated.iter().find(|(known, _)| *known == stored) {
             return Ok(*behaviour);
         }
+        log::info!("repeating a stored run of {}", folder.path().display());
         let behaviour = stored.compare()?;
         repeated.push((stored, behaviour));
         Ok(behaviour)

@@ -95,7 +95,11 @@ impl Witness {
         let witness = Witness::with_values(kept, programs, spec, &note.values, date)
             .inspect_err(|error| log::info!("cannot repeat the noted witness: {error:#}"))
             .ok()?;
-        (witness.set_up() == note.set_up).then_some(witness)
+        witness.is_noted_in(note).then_some(witness)
+    }
+
+    pub(super) fn is_noted_in(&self, note: &WitnessNote) -> bool {
+        self.set_up() == note.set_up
     }
 
     /// Gives each parameter of `spec` its value among `stored`, or else its first. This builds a source.
