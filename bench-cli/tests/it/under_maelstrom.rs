@@ -226,7 +226,7 @@ fn stop_at_maelstrom(place: &Place) -> String {
 }
 
 #[test]
-fn slow_after_ctrl_c_the_table_of_designs_keeps_the_simulated_winner() {
+fn slow_after_ctrl_c_the_table_of_designs_keeps_each_simulated_timeout() {
     let place = Place::new();
     let words = "sweep --strategy hub,tree --limit 3e --node-count 9 --rate 50 --answer-only --seed 1 --jobs 1 \
                  --no-plots --skip-preflight --out out";
@@ -248,18 +248,17 @@ fn slow_after_ctrl_c_the_table_of_designs_keeps_the_simulated_winner() {
     let runs = Snapshot::read(&place.path("out")).unwrap().runs().unwrap();
     let conclusions = conclude(&runs, View::new(runs.own_limits()));
     let table = BestTimeouts::from_sweep(&conclusions).remove(0);
-    let hub = table
-        .designs
-        .iter()
-        .position(|name| name == "hub (simulated)");
-    assert_matches!(
-        hub.and_then(|column| table.rows[0].cells[column].as_ref()),
-        Some(BestTimeout::Found {
-            support: Support::Unconfirmed,
-            ..
-        }),
-        "{table:?}"
-    );
+    assert_eq!(table.designs, ["tree", "hub"]);
+    for cell in &table.rows[0].cells {
+        assert_matches!(
+            cell,
+            Some(BestTimeout::Found {
+                support: Support::Unconfirmed,
+                ..
+            }),
+            "{table:?}"
+        );
+    }
 }
 
 #[test]
