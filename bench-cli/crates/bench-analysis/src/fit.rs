@@ -318,24 +318,24 @@ mod tests {
         assert_eq!(fit.model.unwrap().slope, 1.0..=1.0);
     }
 
+    /// Fits runs that do not depend on the timeout, and differ from their mean by the fraction `scatter`.
+    fn flat_fit(metric: Metric, scatter: f64) -> Fit {
+        let mut records = Vec::new();
+        for timeout in [100, 200, 400] {
+            for factor in [1.0 - scatter, 1.0, 1.0 + scatter] {
+                let mut record = with_max(timeout, 1, (1000.0 * factor) as u64);
+                record.metrics_mut().msgs_per_op = Some(0.5 * factor);
+                records.push(record);
+            }
+        }
+        Fit::of(&Series::group(&records)[0], metric).unwrap()
+    }
+
     #[test]
     fn a_flat_line_is_uncertain_only_if_its_runs_scatter() {
-        let is_uncertain = |metric: Metric, scatter: f64| {
-            let mut records = Vec::new();
-            for timeout in [100, 200, 400] {
-                for factor in [1.0 - scatter, 1.0, 1.0 + scatter] {
-                    let mut record = with_max(timeout, 1, (1000.0 * factor) as u64);
-                    record.metrics_mut().msgs_per_op = Some(0.5 * factor);
-                    records.push(record);
-                }
-            }
-            let fit = Fit::of(&Series::group(&records)[0], metric).unwrap();
-            fit.is_uncertain()
-        };
-
         for metric in [Metric::Max, Metric::MsgsPerOp] {
-            assert!(!is_uncertain(metric, 0.01), "{metric:?}");
-            assert!(is_uncertain(metric, 0.5), "{metric:?}");
+            assert!(!flat_fit(metric, 0.01).is_uncertain(), "{metric:?}");
+            assert!(flat_fit(metric, 0.5).is_uncertain(), "{metric:?}");
         }
     }
 

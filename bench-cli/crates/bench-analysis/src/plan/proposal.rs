@@ -13,7 +13,7 @@ use crate::decision::{Decision, Decisions};
 use crate::passing::{Judge, NextRun};
 use crate::runs::NodeVariant;
 
-/// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to a rival.
+/// Returns whether `sweep` has rejected the `proposed` configuration, or has checked another timeout of its design.
 pub(crate) fn has_objection(
     sweep: &SweepRuns,
     variant: NodeVariant,

@@ -302,7 +302,7 @@ impl Planning for Search {
         _has_skipped_timeouts: bool,
         _options: &Options,
     ) -> anyhow::Result<Snapshot> {
-        // The command may be killed during the next wave, and its race must not pass for a finished grid.
+        // Stored after every wave, so that a killed `tune` is not read as a finished sweep.
         let is_unfinished = self.tuner.ending().is_none();
         attempts.missing_data_mut().unfinished_search = is_unfinished.then_some(Searcher::Tune);
         attempts_table::write(stored, attempts)
