@@ -181,7 +181,8 @@ fn has_deep_topology(run: &RunRecord) -> bool {
             .is_some_and(|routes| routes.slowest.cost.hops > 2)
 }
 
-fn route(run: &RunRecord, latency: Metric) -> Option<Cost> {
+/// Returns the route behind a `latency` of `run`, if its values could be followed.
+pub(crate) fn route(run: &RunRecord, latency: Metric) -> Option<Cost> {
     let routes = run.undisturbed_routes()?;
     if latency == Metric::Max {
         Some(routes.slowest.cost)

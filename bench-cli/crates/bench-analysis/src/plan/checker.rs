@@ -5,6 +5,7 @@ use std::path::Path;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
+use super::line::constant_latency_ms;
 use super::{Halt, RunBatch, Wave};
 use crate::Proof;
 use crate::check::{FRESH_RUNS, Room, Ruling, is_inconclusive, rule};
@@ -47,7 +48,7 @@ pub(super) enum Outcome<'a> {
     TooFewCleanRuns,
     /// Runs within the limits are luck, since a shorter timeout has had this delay.
     BeyondDelay(Delay<'a>),
-    /// They are luck, since a somewhat shorter timeout was too slow.
+    /// They are luck, since a nearby timeout was too slow.
     Contradicted,
     Rejected,
 }
@@ -107,7 +108,10 @@ impl<'a> Checker<'a> {
         LateValues::new(self.proof, self.variant, self.limits).clean_runs(run)
     }
 
-    /// Returns whether a somewhat shorter timeout than that of `run` was too slow. The code's own needs no such margin.
+    /// Returns whether a whole run at a nearby timeout shows that `run` can be too slow. The code's own needs no such margin.
+    ///
+    /// Any miss at a somewhat shorter timeout shows that. One at a slightly longer timeout does if it remains a miss
+    /// when it is scaled down in proportion: a max of 2300 ms at 470 ms speaks against 440 ms, for a limit of 2000 ms.
     fn is_contradicted(&self, run: &RunSpec) -> bool {
         let Some(ms) = run.batch_timeout_ms() else {
             return false;
@@ -116,18 +120,24 @@ impl<'a> Checker<'a> {
             return false;
         }
 
+        // A timeout above the network's latency may well be faster than one below it.
+        let network_ms = constant_latency_ms(run) as u64;
+        let shortest_ms = if ms > network_ms {
+            (ms / 2).max(network_ms + 1)
+        } else {
+            ms / 2
+        };
+        let nearby_ms = shortest_ms..=ms + ms / 10;
         self.known.iter().any(|other| {
-            other
-                .batch_timeout_ms()
-                .is_some_and(|other| (ms / 2..ms).contains(&other))
+            let other_ms = other.batch_timeout_ms().unwrap_or(0);
+            let factor = (other_ms as f64 / ms as f64).max(1.0);
+            other_ms != ms
+                && nearby_ms.contains(&other_ms)
                 && other.run.differs_only_in_timeout(run)
                 && other.is_ok()
                 && !other.is_late()
-                && self
-                    .limits
-                    .missed_by(&[other])
-                    .iter()
-                    .any(|metric| metric.is_latency())
+                && (self.limits.loads(&[other]).iter())
+                    .any(|(metric, load)| metric.is_latency() && *load >= factor)
         })
     }
 

@@ -1,11 +1,14 @@
 //! Estimates, from runs at a few timeouts, the longest timeout that leaves room below the limits.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use bench_data::record::{Metric, RunRecord};
-use bench_data::spec::Limits;
+use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::ceiling::ceilings;
+use bench_harness::settings::LatencyDistribution;
 use bench_runner::causes::Defect;
+use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
 
@@ -73,6 +76,8 @@ pub(super) struct Line {
     pub(crate) ceiling_ms: f64,
     /// No shorter timeout is tried, since one has lost values or served less, unlike the source's own, longer one.
     pub(crate) floor_ms: f64,
+    /// The [`constant_latency_ms`] of the runs.
+    network_ms: f64,
 }
 
 impl Aim {
@@ -167,6 +172,9 @@ impl<'a> Sample<'a> {
 }
 
 impl Line {
+    /// The ratio of two timeouts whose runs differ clearly, if the timer matters at all.
+    pub(super) const WIDE_RANGE: f64 = 3.0;
+
     pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
         let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
         let mut line = Line {
@@ -175,6 +183,9 @@ impl Line {
             breaking_ms: Vec::new(),
             ceiling_ms: f64::INFINITY,
             floor_ms: 0.0,
+            network_ms: samples
+                .first()
+                .map_or(0.0, |sample| constant_latency_ms(&sample.record.run)),
         };
         for &sample in samples.iter().filter(|sample| {
             sample.record.is_result()
@@ -279,17 +290,11 @@ impl Line {
 
     /// Finds the best timeout from `shortest_ms` to `longest_ms`.
     pub(super) fn aim(&self, shortest_ms: u64, longest_ms: u64) -> Aim {
-        // A short run can be fast at a timeout that overloads the node, since its queues have had no time to grow.
-        let is_below_floor = |point: &Point| point.ms <= self.floor_ms;
-        let Some(fastest) = self.points.iter().min_by(|a, b| {
-            (is_below_floor(a).cmp(&is_below_floor(b))).then(a.latency.total_cmp(&b.latency))
-        }) else {
-            return Aim::TooSlow;
-        };
-        if self.ceiling_ms <= self.points[0].ms / MIN_BASE {
+        let first = self.points.first();
+        if first.is_none_or(|first| self.ceiling_ms <= first.ms / MIN_BASE) {
             return Aim::TooSlow;
         }
-        let possible = |load| self.possible_timeouts(fastest, (shortest_ms, longest_ms), load);
+        let possible = |load| self.possible_timeouts(shortest_ms, longest_ms, load);
         let roomy = possible(AIMED_LOAD).last();
         if let Some(ms) = roomy.filter(|ms| self.cost_at(*ms as f64) < 1.0) {
             return Aim::Roomy(ms);
@@ -306,30 +311,48 @@ impl Line {
     /// Lists the round timeouts from `shortest_ms` to `longest_ms` at which the load on a latency may be at most `load`.
     fn possible_timeouts(
         &self,
-        fastest: &Point,
-        (shortest_ms, longest_ms): (u64, u64),
+        shortest_ms: u64,
+        longest_ms: u64,
         load: f64,
     ) -> impl Iterator<Item = u64> {
-        let longest = self.longest_possible(fastest, load).min(longest_ms as f64);
-        let timeouts = round_timeouts()
+        round_timeouts()
             .skip_while(move |ms| *ms < shortest_ms || *ms as f64 <= self.floor_ms)
-            .take_while(move |ms| *ms as f64 <= longest);
-        timeouts.filter(move |ms| {
-            self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64)
-        })
+            .take_while(move |ms| *ms <= longest_ms)
+            .filter(move |ms| {
+                let ms = *ms as f64;
+                self.latency_at(ms) <= load
+                    && ms <= self.longest_possible(self.points_about(ms), load)
+                    && !self.is_near_failure(ms)
+            })
     }
 
-    /// Returns a bound on the timeouts whose latency is within `load`, for where the line misleads.
-    fn longest_possible(&self, fastest: &Point, load: f64) -> f64 {
+    /// Returns the points that can speak against `ms`. Those below the network's latency cannot if `ms` is above it.
+    fn points_about(&self, ms: f64) -> &[Point] {
+        if ms <= self.network_ms {
+            return &self.points;
+        }
+        let below = self
+            .points
+            .partition_point(|point| point.ms <= self.network_ms);
+        &self.points[below..]
+    }
+
+    /// Returns the bound that `points` set on the timeouts whose latency is within `load`, for where the line misleads.
+    fn longest_possible(&self, points: &[Point], load: f64) -> f64 {
         let reach = self
             .points
             .last()
             .map_or(0.0, |last| last.ms.max(1.0) * MAX_REACH);
-        // Latency falls at most in proportion to the timeout. So a fast run below a slow one may have been luck.
-        let too_slow = self
-            .points
+        // A short run can be fast at a timeout that overloads the node, since its queues have had no time to grow.
+        let fastest_ms = points
             .iter()
-            .filter(|point| point.ms >= fastest.ms && point.latency > load.max(1.0));
+            .filter(|point| point.ms > self.floor_ms)
+            .min_by(|a, b| a.latency.total_cmp(&b.latency))
+            .map_or(self.floor_ms, |fastest| fastest.ms);
+        // Latency falls at most in proportion to the timeout. So a fast run below a slow one may have been luck.
+        let too_slow = points
+            .iter()
+            .filter(|point| point.ms >= fastest_ms && point.latency > load.max(1.0));
         let below_slow = too_slow.map(|point| point.ms * load / point.latency);
         below_slow
             .chain(self.below_failures())
@@ -378,8 +401,20 @@ impl Line {
         self.cost_at(ms as f64) < AIMED_LOAD
     }
 
+    /// Returns the shortest round timeout in `range` at which the node is expected to meet the limits on messages.
+    pub(super) fn shortest_affordable(&self, range: RangeInclusive<u64>) -> Option<u64> {
+        round_timeouts()
+            .take_while(|ms| ms <= range.end())
+            .find(|ms| ms >= range.start() && self.cost_at(*ms as f64) < 1.0)
+    }
+
     fn latency_at(&self, ms: f64) -> f64 {
-        match self.nearest(ms) {
+        // A slope from a slow run below the network's latency to a fast one above it would promise far too much.
+        let points = match self.points.last() {
+            Some(last) if ms > last.ms => self.points_about(last.ms),
+            _ => &self.points,
+        };
+        match nearest(points, ms) {
             Some((near, Some(far))) => {
                 let slope = (far.latency - near.latency) / (far.ms - near.ms);
                 let is_between = (ms - near.ms) * (ms - far.ms) <= 0.0;
@@ -401,7 +436,7 @@ impl Line {
     /// Estimates a figure that is linear in the number of ticks, as messages are.
     fn falling_at(&self, ms: f64, figure: fn(&Point) -> f64) -> f64 {
         let ticks = |ms: f64| ms.max(1.0).recip();
-        match self.nearest(ms) {
+        match nearest(&self.points, ms) {
             Some((near, Some(far))) => {
                 let share = (ticks(ms) - ticks(near.ms)) / (ticks(far.ms) - ticks(near.ms));
                 let proportional = figure(near) * (ticks(ms) / ticks(near.ms)).min(1.0);
@@ -410,28 +445,6 @@ impl Line {
             }
             Some((near, None)) => figure(near) * ticks(ms) / ticks(near.ms),
             None => f64::INFINITY,
-        }
-    }
-
-    /// Returns the two points around `ms`, or else the nearest and one that is far enough from it to give a slope.
-    fn nearest(&self, ms: f64) -> Option<(&Point, Option<&Point>)> {
-        let (first, last) = self.points.first().zip(self.points.last())?;
-        if ms <= first.ms {
-            return Some((
-                first,
-                self.points
-                    .iter()
-                    .find(|point| point.ms > first.ms.max(1.0) * MIN_BASE),
-            ));
-        }
-        match self.points.windows(2).find(|pair| ms <= pair[1].ms) {
-            Some(pair) => Some((&pair[0], Some(&pair[1]))),
-            None => Some((
-                last,
-                self.points
-                    .iter()
-                    .rfind(|point| point.ms * MIN_BASE < last.ms),
-            )),
         }
     }
 
@@ -451,7 +464,6 @@ impl Line {
 
     /// Returns whether the runs show that the timer delays no value: over a wide range, the median does not rise.
     pub(super) fn delays_nothing(&self) -> bool {
-        const MIN_RANGE: f64 = 3.0;
         /// A value that waits for a timer waits half its period on average. This is a tenth of that.
         const MAX_SLOPE: f64 = 0.05;
         let [first, .., last] = &self.points[..] else {
@@ -459,8 +471,37 @@ impl Line {
         };
         // Long timeouts need a smaller ratio: waiting half of their difference would already double the median.
         let is_wide =
-            last.ms >= MIN_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
+            last.ms >= Line::WIDE_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
         is_wide && last.median_ms - first.median_ms < MAX_SLOPE * (last.ms - first.ms)
+    }
+}
+
+/// Returns the two `points` around `ms`, or else the nearest and one that is far enough from it to give a slope.
+fn nearest(points: &[Point], ms: f64) -> Option<(&Point, Option<&Point>)> {
+    let (first, last) = points.first().zip(points.last())?;
+    if ms <= first.ms {
+        let base_ms = first.ms.max(1.0) * MIN_BASE;
+        return Some((first, points.iter().find(|point| point.ms > base_ms)));
+    }
+    match points.windows(2).find(|pair| ms <= pair[1].ms) {
+        Some(pair) => Some((&pair[0], Some(&pair[1]))),
+        None => Some((
+            last,
+            points.iter().rfind(|point| point.ms * MIN_BASE < last.ms),
+        )),
+    }
+}
+
+/// Returns the network's latency in `run` if that is constant, and otherwise 0.
+///
+/// Stable latency need not rise with the timeout across this value. At a timeout just above it, a batch arrives in time
+/// for the receiver's next tick. At one just below it, the batch misses that tick, and waits for another.
+pub(super) fn constant_latency_ms(run: &RunSpec) -> f64 {
+    let latency = run.settings.latency;
+    if latency.distribution == LatencyDistribution::Constant {
+        milliseconds(latency.mean)
+    } else {
+        0.0
     }
 }
 

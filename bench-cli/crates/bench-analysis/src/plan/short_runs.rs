@@ -70,6 +70,11 @@ pub(super) fn run_from_trial(whole: &RunSpec, length: Length, seed: u64) -> Opti
     is_typical.then_some(short)
 }
 
+/// Returns whether a short run says anything about the full run `whole`. With faults, it may end before the first one.
+pub(super) fn allows_short_runs(whole: &RunSpec) -> bool {
+    whole.settings.nemesis.faults.is_empty() && whole.settings.workload.has_stable_latencies()
+}
+
 /// Returns whether a short run is enough faster than the full run `whole` to be worthwhile. Unlike a full run, a short
 /// run cannot also serve as a row of `sweep.csv`.
 pub(super) fn saves_time(whole: &RunSpec) -> bool {

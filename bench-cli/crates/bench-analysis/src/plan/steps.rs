@@ -7,6 +7,7 @@ use bench_runner::options::value::ParameterValue;
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::{Found, Search};
+use super::short_runs::allows_short_runs;
 use super::{Halt, SkipReason, SweepRequest, varies_only_timeout};
 use crate::Proof;
 use crate::SweepRuns;
@@ -167,12 +168,8 @@ impl<'a> Planner<'a> {
 
     pub(super) fn can_probe(&self, spec: &SweepSpec) -> bool {
         let limits = &self.request.limits;
-        // A short run may end before the first fault.
-        let is_steady = spec.first_run().is_ok_and(|run| {
-            run.settings.nemesis.faults.is_empty() && run.settings.workload.has_stable_latencies()
-        });
         varies_only_timeout(spec)
-            && is_steady
+            && spec.first_run().is_ok_and(|run| allows_short_runs(&run))
             && spec.grid.sample.is_none()
             && !limits.is_empty()
             && limits
@@ -342,7 +339,9 @@ impl<'a> Planner<'a> {
             });
             known.extend(search.second_opinion(&known)?);
         }
-        search.confirm_or_go_longer(known).map(Some)
+        let found = search.confirm_or_go_longer(known)?;
+        search.try_shortest(&found)?;
+        Ok(Some(found))
     }
 
     /// Returns whether a finished command has made this search, and nothing has contradicted its answer since.
@@ -419,7 +418,8 @@ impl<'a> Planner<'a> {
                     Purpose::Search,
                     Purpose::Confirm,
                 ];
-                search.confirm(search.samples(&whole))?;
+                let found = search.confirm(search.samples(&whole))?;
+                search.try_shortest(&found)?;
             }
         }
         self.searched.push(variant);

@@ -143,10 +143,22 @@ impl SweepRuns {
         self.checks.retain(|check| check.folder != folder);
     }
 
-    /// Takes out the last check if it is that in `folder`, so that a model can add a run to it.
+    /// Adds a model's `record` to the check in `folder`, which begins if it is new.
     #[cfg(any(test, feature = "test-support"))]
-    pub(crate) fn pop_check_in(&mut self, folder: &Path) -> Option<Check> {
-        self.checks.pop_if(|check| check.folder == folder)
+    pub(crate) fn add_to_check(
+        &mut self,
+        owner: Searcher,
+        folder: &Path,
+        spec: &SweepSpec,
+        record: RunRecord,
+    ) {
+        match self.checks.iter_mut().find(|check| check.folder == folder) {
+            Some(check) => {
+                check.spec = spec.clone();
+                check.runs.push(record.with_new_id());
+            }
+            None => self.add_check(Check::new(owner, folder.into(), spec.clone(), vec![record])),
+        }
     }
 
     #[cfg(any(test, feature = "test-support"))]

@@ -52,6 +52,7 @@ pub fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
         record.metrics_mut().msgs_per_op =
             Some(messages * of_messages * (1.0 + 0.01 * normal(2 * seed + 1)));
         record.stable_mut().p50 = Some(median);
+        record.stable_mut().p95 = Some((median + max) / 2);
         record.stable_mut().max = Some(max);
     })
 }

@@ -1,8 +1,9 @@
 //! Executes plans on rows in memory.
 
+use std::fmt;
 use std::time::Duration;
 
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::BATCH_TIMEOUT;
@@ -12,7 +13,7 @@ use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
 use crate::plan::{NextSteps, PlanningOptions, RunBatch, SkipReason, SweepRequest, plan};
-use crate::runs::{Check, Length, NodeVariant, PatchBase, Purpose, Searcher};
+use crate::runs::{Length, NodeVariant, PatchBase, Purpose, Searcher};
 use crate::{SweepRuns, View, conclude};
 
 pub type Measure<'a> = &'a dyn Fn(RunSpec) -> RunRecord;
@@ -27,6 +28,19 @@ pub struct ExampleSweep {
     /// The number of runs, and the value, when the answer was first known.
     pub first_answer: Option<(usize, Option<u64>)>,
     pub skip_reason: Option<SkipReason>,
+}
+
+/// Shows the runs and the answer, which is what a failed test needs.
+impl fmt::Debug for ExampleSweep {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for attempt in self.attempts.attempts() {
+            let figures = [Metric::MsgsPerOp, Metric::P50, Metric::Max]
+                .map(|metric| metric.of(attempt.record));
+            let ms = attempt.record.batch_timeout_ms();
+            writeln!(formatter, "{:?} {ms:?}: {figures:.1?}", attempt.purpose)?;
+        }
+        write!(formatter, "{:?} in {:?}", self.answer_ms(), self.waves)
+    }
 }
 
 impl ExampleSweep {
@@ -172,18 +186,7 @@ impl ExampleSweep {
             }
             Purpose::Check => {
                 let folder = batch.folder.strip_prefix(batch.variant.folder()).unwrap();
-                let earlier = runs.pop_check_in(folder);
-                let records = earlier
-                    .into_iter()
-                    .flat_map(|check| check.runs)
-                    .chain([record])
-                    .collect();
-                runs.add_check(Check::new(
-                    Searcher::Sweep,
-                    folder.to_owned(),
-                    batch.spec.clone(),
-                    records,
-                ));
+                runs.add_to_check(Searcher::Sweep, folder, &batch.spec, record);
             }
             purpose => runs.add(purpose, [record]),
         }

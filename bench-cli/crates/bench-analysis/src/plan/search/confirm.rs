@@ -35,8 +35,13 @@ impl<'a> Search<'a> {
             .collect()
     }
 
+    pub(super) fn has_checked(&self, ms: u64) -> bool {
+        self.checks().iter().any(|check| check.timeout_ms() == ms)
+    }
+
     /// Checks timeouts with fresh runs until one is confirmed, and no other is expected to be clearly better.
     pub(crate) fn confirm(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
+        self.add_overlooked_runs(&mut known);
         let checks = self.checks();
         for check in &checks {
             known.extend(self.fresh_runs(check)?.into_iter().map(Sample::whole));
@@ -77,7 +82,7 @@ impl<'a> Search<'a> {
         let may_go_on =
             failed_checks < MAX_FAILED_CHECKS + usize::from(best.is_none()) && !self.is_starving();
         // Checks at an overloaded timeout say nothing about longer ones, and so do not use up the budget.
-        let overloaded_ms = self.overloaded_ms(&known);
+        let overloaded_ms = self.overloaded_ms(&known, &line);
         let mut spent = checks.clone();
         spent.retain(|check| Some(check.timeout_ms()) > overloaded_ms);
         let next = match (best, last_chance(&spent, &line)) {
@@ -94,7 +99,7 @@ impl<'a> Search<'a> {
             (None, Some(cautious_ms)) if self.is_safe(cautious_ms) => Some(cautious_ms),
             (None, _) => self
                 .next_to_check(aim, &line, &known, None)
-                .filter(|ms| checks.iter().all(|check| check.timeout_ms() != *ms))
+                .filter(|ms| !self.has_checked(*ms))
                 .or_else(|| self.clearly_shorter(&spent, &line)),
             (Some(_), _) => self.next_to_check(aim, &line, &known, best),
         };
@@ -107,13 +112,23 @@ impl<'a> Search<'a> {
         if let Some(ms) = best.max(next) {
             self.repeat_single_slow_runs(ms)?;
         }
-        let may_go_on = may_go_on && spent.len() < MAX_CHECKS;
         // The last check may have confirmed a patch that is no better than the source's own timeout.
-        let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
+        let is_in_budget = may_go_on && spent.len() < MAX_CHECKS
+            || best.is_some() && next == self.source_timeout_ms;
+        let next = next.filter(|ms| is_in_budget && !self.has_checked(*ms));
+
+        self.try_above_latency(next.or(best), &known)?;
+        // Each further check is another chance to pass by luck. So a search without a result keeps to its budget, and
+        // gives no second chance to a node that is late now and then.
+        let is_rarely_late = self.delays.rarely_late().any(|late| self.has(&late.run));
+        let may_check_others =
+            may_go_on && (best.is_some() || spent.len() < MAX_CHECKS && !is_rarely_late);
+        let next = match next {
+            None if may_check_others => self.cheaper_than(best, &line, known.clone()),
+            next => next,
+        };
         match next {
-            Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
-                Err(Halt::Run(self.begin_check(ms)?))
-            }
+            Some(ms) => Err(Halt::Run(self.begin_check(ms)?)),
             // The missing runs may have hidden the timeout that passes.
             _ if best.is_none()
                 && known

@@ -4,10 +4,11 @@ use bench_data::record::{Metric, RunRecord};
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 
+use super::overlooked::add_new;
 use super::{Found, Search};
 use crate::Proof;
 use crate::plan::Halt;
-use crate::plan::line::{Sample, rounded};
+use crate::plan::line::{Line, Sample, rounded};
 use crate::plan::wave::at_timeouts;
 use crate::proof::CLEAR_MISS;
 use crate::proof::{Cause, LateValues, Overload};
@@ -41,11 +42,15 @@ impl<'a> Search<'a> {
             Purpose::Search,
             Purpose::Check,
         ]));
-        let Some(longer) = self.probe_upwards(&tried, Search::next_before_giving_up)? else {
-            return Ok(found);
-        };
-        known.push(longer);
-        self.confirm(self.probe(known, longer.timeout_ms())?)
+        match self.probe_upwards(&tried, Search::next_before_giving_up)? {
+            Some(longer) => {
+                known.push(longer);
+                known = self.probe(known, longer.timeout_ms())?;
+            }
+            // A longer timeout may have met the limits without showing an overload.
+            None => add_new(&mut known, self.samples(&[Purpose::Probe])),
+        }
+        self.confirm(known)
     }
 
     /// Probes ever longer timeouts than those of `known`, as long as one could show that the node is overloaded. Returns
@@ -166,11 +171,17 @@ impl<'a> Search<'a> {
 
     /// Returns the timeout above which the search begins anew: the longest among `known` that overloads the node, while a
     /// clearly longer one is fast enough. A timeout that is only a little longer may have been faster by luck.
-    pub(super) fn overloaded_ms(&self, known: &[Sample<'_>]) -> Option<u64> {
+    /// So may one that its check has rejected, and the search then returns to the shorter ones.
+    pub(super) fn overloaded_ms(&self, known: &[Sample<'_>], line: &Line) -> Option<u64> {
         let mut fast = known.to_vec();
         fast.retain(|sample| {
             sample.record.is_ok() && !sample.record.is_late() && !self.misses_latency(sample, 1.0)
         });
+        for ms in self.checks().iter().map(|check| check.timeout_ms()) {
+            if line.load_at(ms) >= 1.0 {
+                fast.retain(|sample| sample.record.batch_timeout_ms() != Some(ms));
+            }
+        }
         let fast_ms = longest_timeout_ms(&fast)? as f64;
 
         let mut overloaded = known.to_vec();

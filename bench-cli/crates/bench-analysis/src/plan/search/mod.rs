@@ -7,12 +7,14 @@
 //! | `safe_range` | excludes the timeouts at which the node fails |
 //! | `next_timeout` | chooses the timeout of the next check |
 //! | `confirm` | makes the checks, and decides which of them confirm their timeout |
+//! | `overlooked` | makes the runs that may prove the line wrong |
 //! | `clean_runs` | adds the runs that a rare delay asks for |
 
 mod clean_runs;
 mod confirm;
 mod longer_timeout;
 mod next_timeout;
+mod overlooked;
 mod probes;
 mod safe_range;
 

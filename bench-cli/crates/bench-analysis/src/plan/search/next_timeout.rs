@@ -40,7 +40,7 @@ impl Search<'_> {
         // Only whole runs can show that the change is not worth a patch.
         if let (Some(ms), Some(best)) = (source_ms, best)
             && ms != best
-            && self.checks().iter().all(|check| check.timeout_ms() != ms)
+            && !self.has_checked(ms)
             && self.may_be_as_good(ms, line.messages_at(best))
         {
             return source_ms;
@@ -52,12 +52,18 @@ impl Search<'_> {
             .chain(aimed)
             .min_by(|a, b| self.score(line, *a).total_cmp(&self.score(line, *b)))?;
         let Some(best) = best else {
-            return (source_ms.is_some() || !has_no_effect(line)).then_some(next);
+            return Some(next);
         };
         // Once a timeout is confirmed, a further saving is not worth a step towards one that breaks the node.
         let approaches_failure = line.breaking_ms.iter().any(|ms| *ms > next as f64);
         if approaches_failure && source_ms != Some(next) {
             return None;
+        }
+
+        // Noise between two short timeouts can hide the saving of a much longer one, so only its runs can deny that.
+        let longest_ms = line.points.last().map_or(0.0, |point| point.ms);
+        if next as f64 >= Line::WIDE_RANGE * longest_ms {
+            return Some(next);
         }
 
         // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
@@ -137,5 +143,7 @@ fn has_no_effect(line: &Line) -> bool {
     let [first, .., last] = &line.points[..] else {
         return false;
     };
-    line.delays_nothing() && last.messages > first.messages * (1.0 - MIN_GAIN)
+    // In a small cluster, the median is 0 at two nearby timeouts, and their messages differ only by chance.
+    let is_wide = last.ms >= Line::WIDE_RANGE * first.ms;
+    is_wide && line.delays_nothing() && last.messages > first.messages * (1.0 - MIN_GAIN)
 }

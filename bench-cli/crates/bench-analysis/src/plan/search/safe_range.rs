@@ -101,7 +101,7 @@ impl Search<'_> {
                 None => line.floor_ms = line.floor_ms.max(ms),
             }
         }
-        if let Some(ms) = self.overloaded_ms(known) {
+        if let Some(ms) = self.overloaded_ms(known, &line) {
             line.floor_ms = line.floor_ms.max(ms as f64);
         }
         if let Some(ms) = self.delayed_ms() {

@@ -85,7 +85,7 @@ fn a_growing_tail_and_a_plain_overload_get_their_patch() {
 fn error_rates_for_nodes_that_are_late_by_chance() {
     const SEARCHES: u64 = 72;
     // False passes, as results/statistics.md has them.
-    const MOST_FALSE_PASSES: [usize; LateNode::ALL.len()] = [0, 13, 2, 17, 1, 17, 0, 2, 0];
+    const MOST_FALSE_PASSES: [usize; LateNode::ALL.len()] = [0, 12, 2, 16, 0, 17, 0, 2, 0];
     let tallies = LateNode::ALL.map(|node| tally(node, SEARCHES));
     for (node, tally) in LateNode::ALL.iter().zip(&tallies) {
         println!("{node:?}: {tally:?}");

@@ -2,6 +2,7 @@
 
 mod answers;
 mod delays;
+mod dip;
 mod late_by_chance;
 mod overload;
 mod own_timeout;

@@ -81,15 +81,9 @@ impl Folder {
         match batch.purpose {
             Purpose::Search => self.attempts.add_row(record),
             Purpose::Check => {
-                let earlier = self.attempts.pop_check_in(&batch.folder);
-                let mut runs = earlier.map(|check| check.runs).unwrap_or_default();
-                runs.push(record);
-                self.attempts.add_check(Check::new(
-                    crate::runs::Searcher::Tune,
-                    batch.folder.clone(),
-                    batch.spec.clone(),
-                    runs,
-                ));
+                let owner = crate::runs::Searcher::Tune;
+                self.attempts
+                    .add_to_check(owner, &batch.folder, &batch.spec, record);
             }
             purpose => self.attempts.add(purpose, [record]),
         }
