@@ -130,8 +130,12 @@ impl<'a> Narration<'a> {
     }
 
     fn show(&self, answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) {
+        // A gate may still fail, for example because the pass needs a patch. Its log must not begin with "passed".
+        let mut answers = answers.to_vec();
+        answers.retain(|answer| !self.args.fail_if.given() || answer.outcome.passed().is_none());
+
         if status_area::is_open() {
-            for answer in answers {
+            for answer in &answers {
                 answer::pin(
                     answer.title(),
                     Ending::from_answers(std::slice::from_ref(answer)),
@@ -139,9 +143,9 @@ impl<'a> Narration<'a> {
                     &self.sweep.options.directory,
                 );
             }
-        } else if !self.args.runs.verbosity.quiet {
+        } else if !self.args.runs.verbosity.quiet && !answers.is_empty() {
             answer::announce(
-                Ending::from_answers(answers),
+                Ending::from_answers(&answers),
                 conclusions,
                 &self.sweep.options.directory,
             );
@@ -274,15 +278,9 @@ impl<'a> Narration<'a> {
                 (Some(before), _) => {
                     status_area::unpin(&title);
                     self.show_that_maelstrom_measures();
-                    let by = if before.awaits_maelstrom {
-                        "Maelstrom disagrees, and "
-                    } else {
-                        ""
-                    };
-                    self.screen.note(&format!(
-                        "{title}: {by}{}",
-                        block::withdrawal(&before.run, &answer)
-                    ));
+                    let withdrawal =
+                        block::withdrawal(&before.run, &answer, before.awaits_maelstrom);
+                    self.screen.note(&format!("{title}: {withdrawal}"));
                     now.is_some()
                 }
                 (None, _) => now.is_some(),
@@ -323,7 +321,9 @@ impl<'a> Narration<'a> {
         self.show(&answers, &conclusions);
         for answer in answers {
             self.has_told_failure |= matches!(answer.outcome, ChallengeOutcome::Incorrect { .. });
-            self.announced.extend(Announced::new(&answer));
+            if !self.args.fail_if.given() {
+                self.announced.extend(Announced::new(&answer));
+            }
         }
         Ok(())
     }
@@ -489,7 +489,7 @@ impl Narrator for Narration<'_> {
                     && BestTimeouts::from_sweep(&conclusions)
                         .iter()
                         .any(BestTimeouts::has_several_cells);
-                if !ends_in_table {
+                if !ends_in_table && !self.args.fail_if.given() {
                     self.tell_changes(next_steps, &conclusions);
                 }
             }

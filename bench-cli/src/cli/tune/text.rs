@@ -4,7 +4,7 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 
 use bench_analysis::advice::{Assessed, PROOF};
-use bench_analysis::conclusions::is_near_limit;
+use bench_analysis::conclusions::near_limit;
 use bench_analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
 use bench_data::record::{ALL_RUNS_FILE, Metric, RunRecord};
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -377,11 +377,8 @@ fn print_near_miss(
         return;
     };
     sweep.grid.repetitions = PROOF as u32;
-    let doubt = if is_near_limit(&best.runs(series), &spec.limits) {
-        "too close to a limit"
-    } else {
-        "with too few runs"
-    };
+    let doubt = near_limit(&best.runs(series), &spec.limits)
+        .map_or_else(|| "with too few runs".to_owned(), answer::too_close_to);
     print_sentence(&format!(
         "better, but {doubt} to tell: {}",
         answer::medians(&best.configuration(), &best.runs(series))

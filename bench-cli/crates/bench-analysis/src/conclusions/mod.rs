@@ -39,8 +39,7 @@ pub use crate::curve::{Curve, NoLine, Row, RowVerdict};
 use crate::decision::Decisions;
 pub use crate::decision::{
     Candidate, ChallengeOutcome, Decision, Doubt, Grade, MIN_GAIN, Miss, OPERATIONS_ON_A_MAC,
-    Objection, Obstacle, Pass, Recommendation, Rejection, Remedy, Scenario, Shortfall,
-    is_near_limit,
+    Objection, Obstacle, Pass, Recommendation, Rejection, Remedy, Scenario, Shortfall, near_limit,
 };
 use crate::effects::Effects;
 use crate::pareto::{self, ParetoStanding};

@@ -63,7 +63,7 @@ impl Reason {
             Doubt::Machine(_) => Reason::MachineTrouble,
             Doubt::Unproven(_, Obstacle::TooFewRuns) => Reason::TooFewRuns,
             Doubt::Unproven(candidate, Obstacle::TooClose) => {
-                if candidate.is_near_limit {
+                if candidate.near_limit.is_some() {
                     Reason::TooClose
                 } else if candidate.judgement.is_within_limits() {
                     Reason::TooFewRuns

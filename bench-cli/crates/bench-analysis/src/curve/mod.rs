@@ -65,7 +65,7 @@ pub struct RowVerdict {
     /// Whether a check or a nearby failure has rejected it, although its runs alone do not rule it out.
     pub is_rejected: bool,
     /// Whether it is undecided only because its runs came too close to a limit.
-    pub is_too_close: bool,
+    pub too_close_to: Option<Metric>,
 }
 
 impl RowVerdict {
@@ -75,7 +75,7 @@ impl RowVerdict {
         is_recommended: false,
         has_unfit_design: false,
         is_rejected: false,
-        is_too_close: false,
+        too_close_to: None,
     };
 
     pub fn verdict(&self) -> LimitVerdict {

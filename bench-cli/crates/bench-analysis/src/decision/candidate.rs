@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
-use std::ops::RangeInclusive;
+use std::ops::Range;
 
 use bench_data::record::{Metric, RunId, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
@@ -13,7 +13,6 @@ use super::Grade;
 use crate::advice::{Assessed, assess, next_after_single_run};
 use crate::check::predicts_next_run;
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::CLEAR_MISS;
 use crate::proof::{Blame, CleanRuns, LateValues, ProofResult, Prover};
 use crate::runs::Confirmation;
 use crate::service::ServiceChange;
@@ -37,8 +36,8 @@ pub struct Candidate<'a> {
     pub lacks_clean_runs: bool,
     /// Whether it is the code as it is written, and has met the limits in runs that do not predict the next.
     pub lacks_prediction: bool,
-    /// Whether a reader would call one of its figures close to a limit. This changes no verdict.
-    pub is_near_limit: bool,
+    /// The metric that a reader would call close to its limit. This changes no verdict.
+    pub near_limit: Option<Metric>,
     /// The runs on another engine that have confirmed it, in a check or by `confirm`.
     pub(crate) confirmed_elsewhere: Vec<&'a RunRecord>,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
@@ -146,7 +145,7 @@ impl<'a> Candidate<'a> {
             assessed.verdict = judgement.verdict();
             candidates.push(Candidate {
                 service: judge.service(&runs),
-                is_near_limit: is_near_limit(&runs, limits),
+                near_limit: near_limit(&runs, limits),
                 confirmed_elsewhere,
                 assessed,
                 judgement,
@@ -246,12 +245,12 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// Returns whether a reader would call a figure of `runs` close to its limit.
-pub fn is_near_limit(runs: &[&RunRecord], limits: &Limits) -> bool {
+/// Returns the metric of `runs` that a reader would call close to its limit. A run above any limit is more than close.
+pub fn near_limit(runs: &[&RunRecord], limits: &Limits) -> Option<Metric> {
     /// The shares of a limit that count as close to it.
-    const NEAR: RangeInclusive<f64> = 0.8..=CLEAR_MISS;
-    let mut loads = runs.iter().flat_map(|run| limits.loads(&[run]));
-    loads.any(|(_, load)| NEAR.contains(&load))
+    const NEAR: Range<f64> = 0.8..1.0;
+    let (metric, highest_load) = *limits.loads(runs).first()?;
+    NEAR.contains(&highest_load).then_some(metric)
 }
 
 fn find_confirmation<'a>(

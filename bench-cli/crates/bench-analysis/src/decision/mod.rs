@@ -17,7 +17,7 @@ use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 use bench_harness::settings::Settings;
 
-pub use self::candidate::{Candidate, is_near_limit};
+pub use self::candidate::{Candidate, near_limit};
 pub use self::grade::Grade;
 pub use self::hints::OPERATIONS_ON_A_MAC;
 pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
@@ -368,21 +368,15 @@ impl<'a> Decision<'a> {
         })
     }
 
-    /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
+    /// Returns the limit whose nearness leaves the row of `candidate` undecided. A row far within the limits can be
     /// undecided too, since few runs give a wide prediction interval.
-    pub(crate) fn is_near_limit(&self, candidate: &Candidate<'_>) -> bool {
-        if self.obstacle(candidate) != Obstacle::TooClose {
-            return false;
-        }
-
-        let mut named = self.too_close().into_iter().chain(self.contender());
-        match candidate.judgement {
-            ConfigurationVerdict::WithinSoFar => candidate.is_near_limit,
-            // Its runs lie on both sides of a limit, and a sentence below the table calls it too close.
-            ConfigurationVerdict::Mixed => {
-                candidate.is_near_limit && named.any(|other| other.is(candidate))
-            }
-            _ => false,
+    pub(crate) fn too_close_to(&self, candidate: &Candidate<'_>) -> Option<Metric> {
+        if candidate.judgement == ConfigurationVerdict::WithinSoFar
+            && self.obstacle(candidate) == Obstacle::TooClose
+        {
+            candidate.near_limit
+        } else {
+            None
         }
     }
 
@@ -432,6 +426,11 @@ impl<'a> Decision<'a> {
         } else {
             None
         }
+    }
+
+    /// Returns whether the timeouts were chosen by a search of `sweep`, and not listed by the user.
+    pub fn is_of_search(&self, sweep: &SweepRuns) -> bool {
+        sweep.has_searched() && !self.is_as_it_is
     }
 
     /// Returns whether the runs are shorter than those of the challenge, so that they justify no change of design.

@@ -28,8 +28,8 @@ pub enum Objection {
         metric: Metric,
         highest: f64,
     },
-    /// All were within the limits, but too close to one.
-    TooClose,
+    /// All were within the limits, but too close to that on this metric.
+    TooClose(Metric),
     /// All were far within the limits, but other runs of the search spoke against the configuration.
     OtherRuns,
 }
@@ -109,10 +109,10 @@ impl CheckOutcome {
             CheckOutcome::Confirmed
         } else if latest_of_tune.is_some_and(|latest| latest.messages() <= candidate.messages()) {
             CheckOutcome::Superseded
-        } else if candidate.is_near_limit
+        } else if let Some(metric) = candidate.near_limit
             && candidate.judgement != ConfigurationVerdict::BeyondDelay
         {
-            CheckOutcome::Rejected(Objection::TooClose)
+            CheckOutcome::Rejected(Objection::TooClose(metric))
         } else {
             CheckOutcome::Rejected(Objection::OtherRuns)
         }

@@ -26,7 +26,7 @@ impl RowVerdict {
             judgement,
             has_unfit_design: candidate.has_unfit_design(),
             is_rejected: decision.has_only_rejected(candidate),
-            is_too_close: decision.is_near_limit(candidate),
+            too_close_to: decision.too_close_to(candidate),
             missed: candidate.missed(decision.limits()),
             is_recommended: decision
                 .outcome()

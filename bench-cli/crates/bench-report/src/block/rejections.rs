@@ -14,7 +14,7 @@ use bench_data::spec::names::distinct;
 use bench_harness::plural::{count, enumeration};
 
 use super::{failed, the_node};
-use crate::sentences::answer::values;
+use crate::sentences::answer::{too_close_to, values};
 use crate::sentences::failures::brief_reason;
 
 /// Names the values that were correct, but beyond a limit or too close to it.
@@ -24,13 +24,12 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
         .iter()
         .filter_map(beyond_limit)
         .collect();
-    for (objection, reason) in [
-        (Objection::TooClose, "came too close to a limit to be safe"),
-        (
-            Objection::OtherRuns,
-            "other runs of the search spoke against that",
-        ),
-    ] {
+    let too_close = decision.limits().bounds.iter().map(|&(metric, _)| {
+        let reason = format!("came {} to be safe", too_close_to(metric));
+        (Objection::TooClose(metric), reason)
+    });
+    let contradicted = "other runs of the search spoke against that".to_owned();
+    for (objection, reason) in too_close.chain([(Objection::OtherRuns, contradicted)]) {
         sentences.extend(
             also_tried(decision.rejections(), objection)
                 .map(|tried| format!("{tried}, but {reason}.")),
@@ -53,7 +52,9 @@ pub(super) fn cheaper_choice(answer: &ChallengeResult<'_, '_>) -> Option<String>
             metric.noun(),
             metric.show(cheaper.median(metric)?)
         ),
-        None if cheaper.is_near_limit => "is too close to a limit to recommend".to_owned(),
+        None if let Some(metric) = cheaper.near_limit => {
+            format!("is {} to recommend", too_close_to(metric))
+        }
         None => "no fresh runs have confirmed it".to_owned(),
     };
     Some(format!(
@@ -232,47 +233,52 @@ pub(super) fn failures(failed: &[&RunRecord], answer: &ChallengeResult<'_, '_>) 
 }
 
 /// Says why the configuration of `run`, which was announced earlier, is no longer that of `answer`.
-pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>) -> String {
+///
+/// A value is only *withdrawn* if no further run can bring it back. One that is too close to a limit can come back,
+/// since runs at a nearby timeout may show that the node varies less than was assumed.
+pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>, by_maelstrom: bool) -> String {
+    let value = values(run);
     let mut candidates = answer
         .decision
         .into_iter()
         .chain(answer.forecast)
         .flat_map(Decision::candidates);
-    let why = match (
-        candidates.find(|candidate| candidate.run().configuration() == run.configuration()),
-        &answer.outcome,
-    ) {
-        (
-            Some(Candidate {
-                failure: Some(failure),
-                ..
-            }),
-            _,
-        )
-        | (_, ChallengeOutcome::Incorrect { failure, .. }) => {
-            format!("a later run failed: {}", brief_reason(failure))
-        }
-        (Some(candidate), _) if candidate.judgement == ConfigurationVerdict::ServesLess => {
-            "it serves clients less than your current code".to_owned()
-        }
-        (Some(candidate), _) if candidate.judgement == ConfigurationVerdict::BeyondDelay => {
-            "a value was far too late at a shorter timeout".to_owned()
-        }
-        (Some(candidate), _) if candidate.judgement.is_ruled_out() => {
-            "a later run missed a limit".to_owned()
-        }
-        (
-            Some(Candidate {
-                confirmation: Some(_),
-                ..
-            }),
-            _,
-        ) => "another value needs fewer messages".to_owned(),
-        (Some(candidate), _) if candidate.is_near_limit => {
-            "later runs came too close to a limit".to_owned()
-        }
-        (Some(_), _) => "later runs did not confirm it".to_owned(),
-        (None, _) => "later runs of your node gave other figures".to_owned(),
+    let candidate = candidates.find(|other| other.run().configuration() == run.configuration());
+    let failure = match answer.outcome {
+        ChallengeOutcome::Incorrect { failure, .. } => Some(failure),
+        _ => None,
     };
-    format!("{} is withdrawn, since {why}", values(run))
+    let failure = candidate
+        .and_then(|candidate| candidate.failure)
+        .or(failure);
+
+    let why = match (failure, candidate) {
+        (Some(failure), _) => format!("a later run failed: {}", brief_reason(failure)),
+        (None, None) => "later runs of your node gave other figures".to_owned(),
+        (None, Some(candidate)) => match candidate.judgement {
+            ConfigurationVerdict::ServesLess => {
+                "it serves clients less than your current code".to_owned()
+            }
+            ConfigurationVerdict::BeyondDelay => {
+                "a value was far too late at a shorter timeout".to_owned()
+            }
+            judgement if judgement.is_ruled_out() => "a later run missed a limit".to_owned(),
+            _ => return format!("{value} is set aside for now, since {}", doubt(candidate)),
+        },
+    };
+    let by = if by_maelstrom {
+        "Maelstrom disagrees, and "
+    } else {
+        ""
+    };
+    format!("{by}{value} is withdrawn, since {why}")
+}
+
+/// Says why a configuration whose runs have all met the limits is not the recommended one.
+fn doubt(candidate: &Candidate<'_>) -> String {
+    match candidate.near_limit {
+        _ if candidate.confirmation.is_some() => "another value needs fewer messages".to_owned(),
+        Some(metric) => format!("later runs came {}", too_close_to(metric)),
+        None => "later runs have not confirmed it".to_owned(),
+    }
 }

@@ -1,13 +1,14 @@
 //! The block of a sweep that can say neither yes nor no.
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision, Doubt, Obstacle, Trouble};
+use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::proof::CLEAN_RUNS;
 use bench_data::spec::Parameter;
 use bench_harness::plural::count;
 
 use super::figures::{name, table, table_of_runs};
 use super::{BlockPart, failed, forecast, missed, rejections, the_node};
-use crate::sentences::answer::values;
+use crate::sentences::answer::{too_close_to, values};
 
 pub(super) fn describe<'a>(
     doubt: &Doubt<'a>,
@@ -139,8 +140,11 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
         Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
         Obstacle::Flaky => "failed in a run that then passed when it was repeated".to_owned(),
         Obstacle::ServesLess => "serves clients less than your current code".to_owned(),
-        Obstacle::TooClose if candidate.is_near_limit => {
-            "is too close to a limit to tell".to_owned()
+        Obstacle::TooClose if let Some(metric) = candidate.near_limit => {
+            format!("is {} to tell", too_close_to(metric))
+        }
+        Obstacle::TooClose if candidate.judgement == ConfigurationVerdict::Mixed => {
+            "meets the limits in only some of its runs".to_owned()
         }
         Obstacle::TooClose => "varies too much between runs to tell".to_owned(),
     }

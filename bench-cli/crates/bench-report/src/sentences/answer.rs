@@ -38,3 +38,8 @@ pub fn medians(name: &str, runs: &[&RunRecord]) -> String {
         count(runs.len(), "run")
     )
 }
+
+/// Names the limit that a configuration has nearly reached.
+pub fn too_close_to(metric: Metric) -> String {
+    format!("too close to the limit on the {}", metric.noun())
+}

@@ -225,24 +225,14 @@ fn column_title(metric: Metric) -> &'static str {
     }
 }
 
-/// Returns a more exact word than "undecided" or "failed", if there is one.
-fn exact_word(row: &RowVerdict) -> Option<&'static str> {
-    if row.is_rejected {
-        Some("rejected")
-    } else if row.has_unfit_design {
-        None
-    } else if row.is_too_close {
-        Some("too close")
-    } else if row.judgement == ConfigurationVerdict::WithinSoFar {
-        Some("too few runs")
-    } else {
-        None
-    }
-}
-
 fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
-    let verdict =
-        exact_word(row).map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
+    let verdict = match row.too_close_to {
+        _ if row.is_rejected => "rejected".to_owned(),
+        _ if row.has_unfit_design => verdict(row),
+        Some(metric) => format!("too close: {}", metric.label()),
+        None if row.judgement == ConfigurationVerdict::WithinSoFar => "too few runs".to_owned(),
+        None => verdict_or_forecast(row, is_forecast),
+    };
     if row.is_recommended {
         format!("{verdict} {STAR}")
     } else {
