@@ -10,6 +10,7 @@ use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::RunRecord;
 use bench_harness::plural::{count, were};
 use bench_report::formats::markdown::escape;
+use bench_report::sentences::next_steps::{self, Described};
 use bench_runner::options::command_line::Reader;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
@@ -73,16 +74,25 @@ impl FailIfArgs {
         conclusions: &Conclusions<'_>,
         adjust: impl FnOnce(GatedSweep<'_>) -> GatedSweep<'_>,
     ) -> Option<Gate> {
-        self.given().then(|| {
-            gate::conditions(
-                &adjust(
-                    gated_sweep(&name(sweep), sweep, conclusions.runs())
-                        .with_today(conclusions.today()),
-                ),
-                &self.conditions,
-                conclusions,
-            )
-        })
+        if !self.given() {
+            return None;
+        }
+
+        let spec = conclusions.runs().spec();
+        let (folder, _) = output::as_argument(sweep.folder.path(), spec);
+        let described = spec.map(|spec| Described {
+            spec,
+            folder: Some(&folder),
+        });
+        let settling = next_steps::settling(conclusions, described);
+        let gated = gated_sweep(&name(sweep), sweep, conclusions.runs())
+            .with_today(conclusions.today())
+            .settled_by(settling.map(|step| step.command));
+        Some(gate::conditions(
+            &adjust(gated),
+            &self.conditions,
+            conclusions,
+        ))
     }
 }
 

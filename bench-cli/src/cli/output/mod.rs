@@ -211,7 +211,7 @@ pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, exten
 }
 
 /// Returns `folder` as a suggested command names it, and the directory in which to run that, unless it is this one.
-fn as_argument(folder: &Path, spec: Option<&SweepSpec>) -> (String, Option<PathBuf>) {
+pub(super) fn as_argument(folder: &Path, spec: Option<&SweepSpec>) -> (String, Option<PathBuf>) {
     let here = std::env::current_dir().ok();
     let start = spec
         .and_then(|spec| spec.start(folder))

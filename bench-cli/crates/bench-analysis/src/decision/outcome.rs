@@ -251,6 +251,9 @@ impl<'a> Doubt<'a> {
             Choice::Best(_) => Some(Doubt::Unconfirmed),
             _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),
             _ if decision.hopeless_delay().is_some() => None,
+            Choice::Undecided(candidate) if has_exhausted_search(candidate, decision, sweep) => {
+                None
+            }
             Choice::Undecided(candidate) => Some(Doubt::about(candidate, decision, sweep)),
             Choice::None if has_other_values && lacks_rows && lacks_listed_timeouts(sweep) => {
                 Some(Doubt::Unfinished)
@@ -289,4 +292,18 @@ fn stalled_clients<'a>(candidate: &Candidate<'a>) -> Option<&'a Explanation> {
         .runs
         .iter()
         .find_map(|record| record.causes().of(Defect::ClientWaits))
+}
+
+/// Returns whether the most `promising` configuration of a search has missed a limit in some runs, and no other timeout
+/// is left to try. No command could then change the result.
+fn has_exhausted_search(
+    promising: &Candidate<'_>,
+    decision: &Decision<'_>,
+    sweep: &SweepRuns,
+) -> bool {
+    decision.is_of_search(sweep)
+        && sweep.notes().tuned.is_none()
+        && promising.judgement == ConfigurationVerdict::Mixed
+        && !promising.missed(decision.limits()).is_empty()
+        && decision.advice().next.is_empty()
 }

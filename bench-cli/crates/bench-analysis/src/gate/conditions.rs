@@ -11,14 +11,14 @@ use bench_data::spec::SweepSpec;
 use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
 
-use super::results::{UNMET_WITHOUT_PATCH, is_flood};
+use super::results::{UNMET_WITHOUT_PATCH, describe_delay, is_flood};
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Grade, Obstacle};
 use crate::passing::ConfigurationVerdict;
 use crate::proof::CLEAN_RUNS;
 use crate::proof::ProofResult;
 use crate::runs::SkipReason;
-use crate::{Conclusions, Threshold};
+use crate::{Conclusions, SweepRuns, Threshold};
 
 const UNMET: &str = "unmet";
 const UNMET_ANYWHERE: &str = "unmet-anywhere";
@@ -143,8 +143,8 @@ fn check_threshold(
     format!("{threshold} holds nowhere")
 }
 
-/// Checks `condition`, which is [`UNMET`] or [`UNMET_ANYWHERE`]. Neither uses a prediction interval, so both work in
-/// a CI job that runs each configuration only once.
+/// Checks `condition`, which is [`UNMET`] or [`UNMET_ANYWHERE`]. On a listed grid, neither uses a prediction
+/// interval, so both work in a CI job that runs each configuration only once. After a search, they follow its result.
 fn check_unmet(
     condition: &str,
     sweep: &GatedSweep<'_>,
@@ -152,7 +152,7 @@ fn check_unmet(
     is_whole: bool,
     checks: &mut Checks,
 ) -> String {
-    let (mut failures, mut tolerated) = (Vec::new(), Vec::new());
+    let (mut failures, mut tolerated, mut run_counts) = (Vec::new(), Vec::new(), Vec::new());
     if conclusions.limits().is_empty() {
         failures.push("the sweep has no limits; add --limit or --max-latency".to_owned());
     }
@@ -167,7 +167,7 @@ fn check_unmet(
         let unmet: Vec<&Decision<'_>> = decisions
             .iter()
             .copied()
-            .filter(|decision| !is_met(decision))
+            .filter(|decision| !may_be_met(decision, sweep.runs))
             .collect();
         let titles: Vec<String> = unmet
             .iter()
@@ -175,16 +175,18 @@ fn check_unmet(
             .collect();
         let is_met_somewhere = unmet.len() < decisions.len();
         if is_met_somewhere && (unmet.is_empty() || condition == UNMET) {
-            let mut met = decisions.iter().filter(|decision| is_met(decision));
-            let unproven = if condition == UNMET && met.clone().any(|decision| is_proven(decision))
+            let met = decisions
+                .iter()
+                .filter(|decision| may_be_met(decision, sweep.runs));
+            let (proven, unproven): (Vec<&Decision<'_>>, Vec<_>) =
+                met.partition(|decision| proven_runs(decision, sweep.runs).is_some());
+            if let Some(decision) = unproven.first()
+                && (condition == UNMET_ANYWHERE || proven.is_empty())
             {
-                None
-            } else {
-                met.find(|decision| !is_proven(decision))
-            };
-            if let Some(decision) = unproven {
                 doubt_proof(decision, sweep, checks);
             }
+            let counts = proven.iter();
+            run_counts.extend(counts.filter_map(|decision| proven_runs(decision, sweep.runs)));
             checks.passed += 1;
             tolerated.extend(titles);
             continue;
@@ -239,12 +241,15 @@ fn check_unmet(
             failures.join("\n  ")
         ));
     }
-    let covered = "a configuration meets the limits in every run";
+    let covered = format!(
+        "a configuration meets the limits in every run{}",
+        describe_run_counts(&run_counts)
+    );
     match first_names(&tolerated, MAX_NAMED) {
         none if none.is_empty() && conclusions.scenarios().len() > 1 => {
             format!("at all settings, {covered}")
         }
-        none if none.is_empty() => covered.to_owned(),
+        none if none.is_empty() => covered,
         unmet => {
             format!(
                 "{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}"
@@ -262,11 +267,25 @@ fn is_disproved_by_storm(decision: &Decision<'_>) -> bool {
     })
 }
 
-/// Unlike a pass, the gate accepts a single run. This is only about the figures.
-fn is_met(decision: &Decision<'_>) -> bool {
+/// Says on how many runs a pass rests, given the `counts` of its configurations.
+fn describe_run_counts(counts: &[usize]) -> String {
+    match (counts.iter().min(), counts.iter().max()) {
+        (Some(&fewest), Some(&most)) if fewest < most => format!(" ({fewest} to {most} runs)"),
+        (Some(&runs), _) => format!(" ({})", count(runs, "run")),
+        (None, _) => String::new(),
+    }
+}
+
+/// Returns whether the figures of a configuration are within the limits, or further runs of a search may find one.
+fn may_be_met(decision: &Decision<'_>, sweep: &SweepRuns) -> bool {
     match decision.outcome() {
         ChallengeOutcome::Passed(_) => true,
         ChallengeOutcome::Missed(_) => false,
+        ChallengeOutcome::Undecided(Doubt::Unproven(..) | Doubt::Unconfirmed | Doubt::Delay(_))
+            if decision.is_of_search(sweep) && missing_metric(decision).is_none() =>
+        {
+            true
+        }
         ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => decision
             .candidates()
             .iter()
@@ -274,19 +293,26 @@ fn is_met(decision: &Decision<'_>) -> bool {
     }
 }
 
-/// Returns whether the node is proven correct at a configuration that meets the limits.
-fn is_proven(decision: &Decision<'_>) -> bool {
-    decision
-        .candidates()
-        .iter()
-        .any(|candidate| candidate.grade() == Grade::Passed)
+/// Counts the runs of the configuration that meets the limits, and at which the node is proven correct. Returns `None`
+/// if there is none. On a listed grid a single run will do, but a search must have passed.
+fn proven_runs(decision: &Decision<'_>, sweep: &SweepRuns) -> Option<usize> {
+    match decision.outcome().passed() {
+        Some(passed) => Some(passed.best.deciding_runs().len()),
+        None if decision.is_of_search(sweep) => None,
+        None => decision
+            .candidates()
+            .iter()
+            .filter(|candidate| candidate.grade() == Grade::Passed)
+            .map(|candidate| candidate.runs.len())
+            .max(),
+    }
 }
 
 /// Says why the configuration that meets the limits is not proven.
 fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Checks) {
     let subject = decision.subject(sweep.runs);
     if let Some(delay) = subject.and_then(|subject| decision.delay_below(subject)) {
-        return sweep.doubt_delay(delay, decision, checks);
+        return checks.doubt(describe_delay(delay), sweep.settling());
     }
 
     match subject.map(|subject| subject.proof) {
@@ -318,27 +344,22 @@ fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut 
         sweep.name,
         decision.title()
     );
-    let mut command = sweep.repeated();
     if decision
         .subject(sweep.runs)
         .is_some_and(|subject| subject.lacks_clean_runs)
     {
         missing +=
             &format!(", since that takes {CLEAN_RUNS} runs after a delay at another timeout");
-        let is_search = sweep
-            .runs
-            .notes()
-            .planning
-            .is_some_and(|planning| planning.may_choose_timeouts);
-        command = if is_search {
-            Some(sweep.resume())
-        } else {
-            sweep.with_runs(CLEAN_RUNS as u32).or(command)
-        };
     }
     if let Some(file) = sweep.runs.missing_data().deleted_files.first() {
         missing += &format!("; {} is missing", file.display());
     }
+    // Without a command that settles the result, the sweep is either unfinished or has lost files.
+    let command = match sweep.settling() {
+        None if sweep.runs.has_finished_search() => sweep.repeated(),
+        None => Some(sweep.resume()),
+        settling => settling,
+    };
     checks.doubt(missing, command);
 }
 
@@ -385,7 +406,7 @@ pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
     if limits.clone().any(|index| {
         !conclusions
             .decisions_on(index)
-            .any(|(_, decision)| is_met(decision))
+            .any(|(_, decision)| may_be_met(decision, conclusions.runs()))
     }) {
         return Some(UNMET);
     }
@@ -393,7 +414,7 @@ pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
         .any(|index| {
             !conclusions
                 .decisions_on(index)
-                .all(|(_, decision)| is_met(decision))
+                .all(|(_, decision)| may_be_met(decision, conclusions.runs()))
         })
         .then_some(UNMET_ANYWHERE)
 }

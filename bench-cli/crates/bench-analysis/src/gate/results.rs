@@ -9,7 +9,7 @@ use bench_runner::judge::has_healthy_network;
 
 use super::{Checks, GatedSweep};
 use crate::Proof;
-use crate::conclusions::{ChallengeOutcome, ChallengeResult, Decision, Doubt, Grade, Miss};
+use crate::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
 use crate::proof::Delay;
 use crate::service::MAX_RISE_OF_FAILURES;
 use crate::{View, conclude};
@@ -116,7 +116,9 @@ impl GatedSweep<'_> {
         }
 
         if let Some(current) = result.current().filter(|one| one.lacks_prediction) {
-            let deciding = self.with_deciding_runs(current.run(), current.runs.len());
+            let deciding = self
+                .settling()
+                .or_else(|| self.with_deciding_runs(current.run(), current.runs.len()));
             return checks.doubt(
                 format!(
                     "your unmodified code met the limits of {} in {}, but the next may miss them",
@@ -135,17 +137,6 @@ impl GatedSweep<'_> {
             ),
             [command],
         );
-    }
-
-    /// Names the delay above which a configuration has met the limits, and the command that measures below it.
-    pub(super) fn doubt_delay(
-        &self,
-        delay: Delay<'_>,
-        decision: &Decision<'_>,
-        checks: &mut Checks,
-    ) {
-        let shorter = self.with_shorter_timeouts(&delay.record.run, decision.limits());
-        checks.doubt(describe_delay(delay), shorter);
     }
 
     /// Fails if the node has a bug on a healthy network, or floods it, unless it does so in `baseline` too.
@@ -220,7 +211,7 @@ impl GatedSweep<'_> {
     }
 }
 
-fn describe_delay(Delay { record, .. }: Delay<'_>) -> String {
+pub(super) fn describe_delay(Delay { record, .. }: Delay<'_>) -> String {
     format!(
         "a value was delayed by {} at a timeout of {} ms, so longer timeouts meet the limits only by luck",
         Metric::Max.show(Metric::Max.of(record).unwrap_or_default()),

@@ -7,7 +7,7 @@ use bench_data::spec::backend::Backend;
 use bench_data::spec::description::Build;
 use bench_data::spec::names::first_names;
 use bench_data::spec::shard::{SHARDS_FOLDER, Shard};
-use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
+use bench_data::spec::{Parameter, RunSpec, SweepSpec, command};
 use bench_harness::plural::{are, count};
 use bench_runner::listing::free_folder_beside;
 use bench_runner::options::command_line::{CommandLine, Reader};
@@ -18,7 +18,6 @@ use super::{Checks, Command, MAX_NAMED};
 use crate::Proof;
 use crate::SweepRuns;
 use crate::Today;
-use crate::advice::shorter_than;
 use crate::check::FRESH_RUNS;
 use crate::grid_plan::GridPlan;
 use crate::passing::PROOF;
@@ -43,6 +42,8 @@ pub struct GatedSweep<'a> {
     pub(super) build: Build,
     start_date: Option<StartDate>,
     maelstrom: Option<PathBuf>,
+    /// The command that the sweep's undecided result has printed.
+    settling: Option<CommandLine>,
 }
 
 /// What the folder of a sweep says about its plan.
@@ -149,6 +150,7 @@ impl<'a> GatedSweep<'a> {
             build: Build::default(),
             start_date: None,
             maelstrom: None,
+            settling: None,
             start: None,
             progress,
         }
@@ -163,6 +165,16 @@ impl<'a> GatedSweep<'a> {
             };
         }
         self
+    }
+
+    /// Names the command that settles an undecided result, so that the gate prints no other.
+    #[must_use]
+    pub fn settled_by(self, settling: Option<CommandLine>) -> GatedSweep<'a> {
+        GatedSweep { settling, ..self }
+    }
+
+    pub(super) fn settling(&self) -> Option<Command> {
+        self.settling.clone().map(|line| self.to_command(line))
     }
 
     /// Declares that the records are all that the gate is about, as for a shard that is gated run by run.
@@ -401,30 +413,6 @@ impl<'a> GatedSweep<'a> {
         let mut plan = SweepSpec::like(self.plan().as_ref(), &[run])?;
         plan.grid.repetitions = if made < 2 { FRESH_RUNS } else { PROOF as u32 };
         Some(self.command(&plan))
-    }
-
-    /// Returns the command that adds shorter timeouts than any that the series of `run` has, unless `sweep` cannot add
-    /// runs to this folder.
-    pub(super) fn with_shorter_timeouts(&self, run: &RunSpec, limits: &Limits) -> Option<Command> {
-        let is_measured_here = |record: &RunRecord| !record.measured.bench_version.is_empty();
-        if self.spec.is_none()
-            || self.runs.notes().tuned.is_some()
-            || !self.records.iter().all(is_measured_here)
-        {
-            return None;
-        }
-
-        let in_series = (self.records.iter().map(|record| &record.run))
-            .filter(|other| other.differs_only_in_timeout(run));
-        let shortest_ms = in_series
-            .chain([run])
-            .filter_map(RunSpec::batch_timeout_ms)
-            .min()?;
-        let timeouts: Vec<String> = shorter_than(shortest_ms, limits)
-            .iter()
-            .map(u64::to_string)
-            .collect();
-        (!timeouts.is_empty()).then(|| self.resume().with("--batch-timeout", timeouts.join(",")))
     }
 
     /// Returns the number of runs of the configuration that is planned to have most.

@@ -575,7 +575,7 @@ fn two_networks() -> StoredSweep {
 fn unmet_names_the_settings_that_unmet_anywhere_fails_on() {
     assert_says(
         &held_to(&two_networks(), "unmet"),
-        "pass: a configuration meets the limits in every run, but none meets max < 350 ms with ",
+        "pass: a configuration meets the limits in every run (3 runs), but none meets max < 350 ms with ",
     );
     assert_says(
         &held_to(&two_networks(), "unmet-anywhere"),

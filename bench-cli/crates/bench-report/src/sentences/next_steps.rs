@@ -64,53 +64,65 @@ pub(super) fn all(
     {
         steps.push(("To see what a tree would give".to_owned(), command));
     }
-    if sweep.is_some() || is_repeatable(scenario) {
-        let limits = limits_to_name(conclusions, sweep);
-        // Without the flag, a command would leave such a sweep short of the runs for its plots.
-        let as_before = |command: CommandLine| {
-            if conclusions.runs().is_only_answer() {
-                command::without_runs_for_plots(command)
-            } else {
-                command
-            }
-        };
-        let too_close = if decision.advice().next.is_empty() {
-            decision.worth_repeating()
-        } else {
-            None
-        };
-        let undecided = decision.contender().or(too_close);
-        if let Some(contender) = decision.unproven_as_written().or(undecided)
-            && let Some(command) = deciding_command(contender, sweep, limits)
-        {
-            steps.push((
-                format!("To decide {}", contender.assessed.configuration()),
-                as_before(command),
-            ));
-        }
-        let mut sweeps: Vec<&NextSweep> = decision.advice().next.iter().collect();
-        if let ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) = decision.outcome() {
-            // The series that the headline names comes first.
-            sweeps.sort_by_key(|next| next.series != candidate.assessed.series);
-        }
-        for next in sweeps {
-            let series = scenario
-                .series()
-                .iter()
-                .find(|series| series.name == next.series);
-            if let Some(command) = series.and_then(|series| command(next, series, sweep, limits)) {
-                steps.push((
-                    format!("To narrow down the result for {}", next.series),
-                    as_before(command),
-                ));
-            }
-        }
-    }
+    steps.extend(further_runs(scenario, decision, conclusions, sweep));
     // The settings are not for `tune` to choose.
     if conclusions.scenarios().len() == 1
         && let Some(command) = sweep.and_then(|sweep| tune_command(decision, sweep))
     {
         steps.push((TO_TUNE.to_owned(), command));
+    }
+    steps
+}
+
+/// Returns the commands that add runs to the sweep, each with its purpose. The one that would decide most comes first.
+fn further_runs(
+    scenario: &Scenario<'_>,
+    decision: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+    sweep: Option<Described<'_>>,
+) -> Vec<(String, CommandLine)> {
+    let mut steps = Vec::new();
+    if sweep.is_none() && !is_repeatable(scenario) {
+        return steps;
+    }
+    let limits = limits_to_name(conclusions, sweep);
+
+    // A search has already tried the timeouts nearby.
+    let too_close =
+        if decision.advice().next.is_empty() || decision.is_of_search(conclusions.runs()) {
+            decision.worth_repeating()
+        } else {
+            None
+        };
+    let undecided = decision.contender().or(too_close);
+    if let Some(contender) = decision.unproven_as_written().or(undecided)
+        && let Some(command) = deciding_command(contender, sweep, limits)
+    {
+        let purpose = format!("To decide {}", contender.assessed.configuration());
+        steps.push((purpose, command));
+    }
+
+    let mut sweeps: Vec<&NextSweep> = decision.advice().next.iter().collect();
+    if let ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) = decision.outcome() {
+        // The series that the headline names comes first.
+        sweeps.sort_by_key(|next| next.series != candidate.assessed.series);
+    }
+    for next in sweeps {
+        let series = scenario
+            .series()
+            .iter()
+            .find(|series| series.name == next.series);
+        if let Some(command) = series.and_then(|series| command(next, series, sweep, limits)) {
+            let purpose = format!("To narrow down the result for {}", next.series);
+            steps.push((purpose, command));
+        }
+    }
+
+    // Without the flag, a command would leave such a sweep short of the runs for its plots.
+    if conclusions.runs().is_only_answer() {
+        for (_, command) in &mut steps {
+            *command = command::without_runs_for_plots(command.clone());
+        }
     }
     steps
 }
@@ -131,24 +143,42 @@ impl NextStep {
     }
 }
 
-/// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
-/// configuration, or to find the best value. An unfinished answer has named its own.
-pub fn most_useful(
-    conclusions: &Conclusions<'_>,
-    sweep: Option<Described<'_>>,
-) -> Option<NextStep> {
+/// Returns the command that settles an undecided result. The summary and the gate both print it.
+pub fn settling(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<NextStep> {
+    if has_other_way(conclusions) {
+        return None;
+    }
+
+    // The last result is the main one, by default that of 3e.
+    let by_limits = (0..conclusions.limits().len()).rev();
+    let mut decisions = by_limits.flat_map(|index| conclusions.decisions_on(index));
+    decisions.find_map(|(scenario, decision)| {
+        let lacks_runs = match decision.outcome() {
+            ChallengeOutcome::Undecided(Doubt::Unproven(..) | Doubt::Delay(_)) => true,
+            // `tune` leaves the topologies that it has not chosen unconfirmed.
+            ChallengeOutcome::Undecided(Doubt::Unconfirmed) => {
+                conclusions.runs().notes().tuned.is_none()
+            }
+            _ => decision.unproven_as_written().is_some(),
+        };
+        if !lacks_runs {
+            return None;
+        }
+        let mut steps = further_runs(scenario, decision, conclusions, sweep).into_iter();
+        steps.next().map(|(purpose, command)| NextStep {
+            question: decision.title().to_owned(),
+            purpose,
+            command,
+        })
+    })
+}
+
+/// Returns whether something else than further runs must come first, such as a repair or the rest of the sweep.
+fn has_other_way(conclusions: &Conclusions<'_>) -> bool {
     let is_flaky = conclusions
         .failures()
         .iter()
         .any(|failure| failure.is_flaky());
-    let needs_runs = conclusions.decisions().any(|(_, decision)| {
-        decision.too_close().is_some()
-            || decision.unproven_as_written().is_some()
-            || matches!(
-                decision.outcome(),
-                ChallengeOutcome::Undecided(Doubt::Delay(_))
-            )
-    });
     let is_unfit = conclusions.decisions().any(|(_, decision)| {
         matches!(
             decision.outcome(),
@@ -158,28 +188,32 @@ pub fn most_useful(
             }
         )
     });
-    let has_other_way = conclusions.with_batcher().is_some()
-        || conclusions.runs().missing_data().skip_reason.is_some() && !needs_runs;
-    let is_outdated = !conclusions.today().changed_files.is_empty();
-    if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
-        return None;
+    is_flaky
+        || is_unfit
+        || conclusions.with_batcher().is_some()
+        || !conclusions.today().changed_files.is_empty()
+        || !conclusions.missing().is_empty()
+        || conclusions.proof().ignored_parameter().is_some()
+}
+
+/// Returns the one command that a short summary suggests: to settle a result, to meet any limits at all, to decide a
+/// cheaper configuration, or to find the best value. An unfinished answer has named its own.
+pub fn most_useful(
+    conclusions: &Conclusions<'_>,
+    sweep: Option<Described<'_>>,
+) -> Option<NextStep> {
+    if let Some(step) = settling(conclusions, sweep) {
+        return Some(step);
     }
-    if conclusions.proof().ignored_parameter().is_some() {
+    if has_other_way(conclusions) || conclusions.runs().missing_data().skip_reason.is_some() {
         return None;
     }
     let is_any_met = conclusions
         .decisions()
         .any(|(_, decision)| decision.outcome().passed().is_some());
-    // The last result is the main one, by default that of 3e.
     let by_limits = (0..conclusions.limits().len()).rev();
     for (scenario, decision) in by_limits.flat_map(|index| conclusions.decisions_on(index)) {
-        let is_open = decision.contender().is_some()
-            || decision.unproven_as_written().is_some()
-            || matches!(
-                decision.outcome(),
-                ChallengeOutcome::Undecided(Doubt::Unproven(..) | Doubt::Delay(_))
-            );
-        if (is_open || !is_any_met)
+        if (decision.contender().is_some() || !is_any_met)
             && let Some((purpose, command)) = all(scenario, decision, conclusions, sweep)
                 .into_iter()
                 .next()
