@@ -46,8 +46,8 @@ use super::sweep::read;
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("engine", |arg| arg.long_help(engine_help("the engine of the sweep"))))]
 #[command(after_help = "Examples:
-  bench-cli confirm results/reference --limit 3d,3e
-  bench-cli confirm results/reference-simulated --limit 3d --real-time
+  bench-cli confirm results/mine --limit 3d,3e
+  bench-cli confirm results/mine --limit 3d --real-time
   bench-cli confirm results/mine --max-latency 1s --runs 10
 
 For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.

@@ -46,7 +46,7 @@ use super::usage::one_of;
   # Compare a sweep that was done before
   bench-cli parity --from results/mine/sweep.csv
   # Two engines, the same seeds
-  bench-cli parity --recorded results/reference/sweep.csv --engine simulated
+  bench-cli parity --recorded results/mine/sweep.csv --engine simulated
   bench-cli parity --recorded a --from b
 
 Medians of repetitions must lie within 10 % of each other (latencies) and 3 % (msgs/op); those of \

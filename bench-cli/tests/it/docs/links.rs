@@ -33,7 +33,7 @@ fn source_tree() -> Vec<PathBuf> {
 fn documents() -> Vec<(PathBuf, String)> {
     let mut paths = source_tree();
     paths.push(repository().join("README.md"));
-    for folder in ["results", "results/parity"] {
+    for folder in ["results", "results/parity", "results/tutorial"] {
         paths.extend(
             fs::read_dir(repository().join(folder))
                 .unwrap()

@@ -95,7 +95,7 @@ fn slow_the_manuals_statsmodels_example_reproduces_the_fit() {
     let place = Place::new();
     fs::create_dir_all(place.path("out")).unwrap();
     // Two series, with noise that differs between timeouts, and a failed run that no fit may use.
-    let mut records = common::records(&common::repository().join("results/first-plot"));
+    let mut records = common::records(&common::fixtures().join("sweeps/format-1"));
     records.push(with_max(800, 4, 9000).with(|run| {
         run.run = records
             .iter()

@@ -1,6 +1,6 @@
 //! The processes and files of a sweep before and after each kind of interruption, as a table.
 //!
-//! It takes about a minute, so only `make tables` runs it.
+//! It takes about a minute, so only `make interruptions` runs it.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -111,6 +111,16 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
 }
 
 #[test]
+fn a_sweep_of_format_1_opens_and_resumes() {
+    let place = sweep_of("format-1");
+    let before = records(&place.path("out"));
+
+    done(&bench(place.0.path(), "sweep --out out --no-plots"));
+
+    assert_eq!(records(&place.path("out")), before);
+}
+
+#[test]
 fn slow_a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
     let place = sweep_of("49-columns");
     let before = records(&place.path("out"));
