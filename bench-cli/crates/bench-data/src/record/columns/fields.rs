@@ -303,7 +303,7 @@ pub(super) fn provenance() -> Vec<Column> {
         column(
             "node_env",
             "text",
-            "`--node-env`, shell-quoted, with `***` for [the value of a secret](operations.md#what-a-shared-folder-can-run)",
+            "`--node-env`, shell-quoted, with `***` for [the value of a secret](operations.md#secrets)",
             |record| {
                 let words = stored_variables::variables_of(&record.run)
                     .into_iter()
