@@ -20,7 +20,8 @@ use crate::common::{
 };
 
 /// The prefixes of commands that are not run, with the reason.
-const NOT_RUN: [(&str, &str); 4] = [
+const NOT_RUN: [(&str, &str); 5] = [
+    ("cargo install", "it builds, and writes outside the folder"),
     (
         "cargo build",
         "it builds; the node's own tests start that program",
@@ -254,7 +255,7 @@ fn the_csv_lines_of_the_readme_are_those_of_its_record() {
     let mut lines = readme
         .lines()
         .skip_while(|line| !line.starts_with("$ cut "));
-    let command = lines.next().unwrap()[2..].replace("results/designs", "results/hub-maelstrom");
+    let command = lines.next().unwrap()[2..].replace("results/strategies", "results/hub-maelstrom");
     let shown: Vec<&str> = lines.take_while(|line| *line != "```").collect();
 
     let mut shell = seeded("sh");
