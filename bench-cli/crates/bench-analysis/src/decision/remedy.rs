@@ -80,7 +80,7 @@ impl<'a> Remedy<'a> {
         });
         Some(Remedy {
             shortfall,
-            route: missed_latency.and_then(|metric| route(witness.runs[0], metric)),
+            route: missed_latency.and_then(|metric| median_route(&witness.runs, metric)),
             needs_other_topology: follows_topology && has_deep_topology(witness.runs[0]),
             witness: witness.clone(),
         })
@@ -181,6 +181,13 @@ fn has_deep_topology(run: &RunRecord) -> bool {
             .is_some_and(|routes| routes.slowest.cost.hops > 2)
 }
 
+/// Returns the route of the run with the median number of hops, as the line "why" does.
+fn median_route(runs: &[&RunRecord], latency: Metric) -> Option<Cost> {
+    let mut routes: Vec<Cost> = runs.iter().filter_map(|run| route(run, latency)).collect();
+    routes.sort_by_key(|route| route.hops);
+    routes.get(routes.len() / 2).copied()
+}
+
 /// Returns the route behind a `latency` of `run`, if its values could be followed.
 pub(crate) fn route(run: &RunRecord, latency: Metric) -> Option<Cost> {
     let routes = run.undisturbed_routes()?;
@@ -224,4 +231,33 @@ fn is_link(neighbours: &[Vec<usize>], from: &str, to: &str) -> Option<bool> {
     let from: usize = from.strip_prefix('n')?.parse().ok()?;
     let to: usize = to.strip_prefix('n')?.parse().ok()?;
     Some(neighbours.get(from)?.contains(&to))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_data::examples::example;
+    use bench_runner::routes::{MessageUses, Routes, Slowest};
+
+    use super::*;
+
+    fn run_with_hops(hops: u32) -> RunRecord {
+        let routes = Routes {
+            median: Cost {
+                hops,
+                ..Cost::default()
+            },
+            first_wait_ms: None,
+            last_wait_ms: 0,
+            slowest: Slowest::default(),
+            messages: MessageUses::default(),
+        };
+        example(100, 1).with(|record| record.measured.details.routes = Some(Box::new(Ok(routes))))
+    }
+
+    #[test]
+    fn the_hops_are_those_of_the_median_run_and_not_of_the_first() {
+        let runs = [7, 6, 6].map(run_with_hops);
+        let route = median_route(&runs.each_ref(), Metric::P50).unwrap();
+        assert_eq!(route.hops, 6);
+    }
 }
