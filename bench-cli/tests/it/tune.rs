@@ -439,6 +439,22 @@ fn slow_a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
 }
 
 #[test]
+fn a_refused_budget_says_that_each_combination_of_settings_needs_its_share() {
+    let place = tempfile::tempdir().unwrap();
+    let with_budget = |runs| {
+        let command = format!("tune --engine simulated --node-count 3,5 --dry-run --budget {runs}");
+        bench(place.path(), &command)
+    };
+
+    let said = stderr(&with_budget(38));
+    assert!(
+        said.contains("at least 38 runs for each combination of settings"),
+        "{said}"
+    );
+    assert!(with_budget(76).status.success());
+}
+
+#[test]
 fn slow_the_reports_lead_with_the_metrics_of_the_terminal() {
     let place = tempfile::tempdir().unwrap();
     let said = stdout(&tune(

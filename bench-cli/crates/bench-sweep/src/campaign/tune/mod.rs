@@ -141,8 +141,8 @@ impl TuneSpec {
         ensure!(
             runs >= least,
             UsageError::new(format!(
-                "--for or --budget is enough for {}, but half of it is for checks of {} each; allow at least {least} \
-                 runs, or fewer --runs",
+                "--for or --budget is enough for {} per search, but half of it is for checks of {} each; allow at least \
+                 {least} runs for each combination of settings, or fewer --runs",
                 count(runs, "run"),
                 count(check, "run"),
             ))
