@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use bench_data::record::{LATENCIES_FILE, csv_file};
+use bench_data::record::{ALL_RUNS_FILE, LATENCIES_FILE, csv_file};
 use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER};
@@ -39,6 +39,7 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
             REPORT,
             SUMMARY,
             CSV_FILE,
+            ALL_RUNS_FILE,
             FITS_CSV,
             LATENCIES_FILE,
             SPEC_FILE,
@@ -82,6 +83,15 @@ mod tests {
     use bench_data::record::parameter_columns::ParameterColumns;
 
     use super::*;
+
+    #[test]
+    fn a_card_links_to_the_table_of_all_the_runs_that_it_counts() {
+        let place = tempfile::tempdir().unwrap();
+        for file in [CSV_FILE, ALL_RUNS_FILE] {
+            fs::write(place.path().join(file), "").unwrap();
+        }
+        assert_eq!(below(place.path())[0].files, [CSV_FILE, ALL_RUNS_FILE]);
+    }
 
     #[test]
     fn sweeps_are_found_wherever_they_are_and_a_writer_is_seen() {

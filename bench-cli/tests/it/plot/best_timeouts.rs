@@ -67,6 +67,8 @@ fn slow_each_strategy_gets_its_timeout_at_each_setting_and_every_output_has_the_
         );
     }
     assert_eq!(screen.matches("Challenge 3e").count(), 1, "{screen}");
+    let hint = "and summary.md explain each result";
+    assert!(screen.contains(hint) && !files[1].contains(hint));
     assert_eq!(
         run(&place, "plot out -v").matches("Challenge 3e").count(),
         3

@@ -10,6 +10,8 @@ use crate::tables::best_timeouts;
 /// The most rows and patches on a screen. `summary.md` has all of them.
 const MAX_ROWS: usize = 24;
 
+const TERMINAL_HINT: &str = "-v and summary.md explain each result.";
+
 impl Ending {
     /// Builds the result for a screen. With several settings, only a failure has a block beside the tables.
     pub fn new(conclusions: &Conclusions<'_>) -> Ending {
@@ -36,11 +38,19 @@ impl Ending {
             .iter()
             .find_map(|answer| cause::remaining_bug(answer.outcome.passed()?));
         ending.closing.extend(bug.map(BlockPart::Cause));
-        ending.closing.push(BlockPart::Text(
-            "-v and summary.md explain each result.".to_owned(),
-        ));
+        ending
+            .closing
+            .push(BlockPart::Text(TERMINAL_HINT.to_owned()));
         ending.closing.extend(closing(&answers, conclusions));
         ending
+    }
+
+    /// Removes the advice to add `-v`, which the reader of a page cannot follow.
+    #[must_use]
+    pub(crate) fn without_terminal_hint(mut self) -> Ending {
+        self.closing
+            .retain(|part| !matches!(part, BlockPart::Text(text) if text == TERMINAL_HINT));
+        self
     }
 
     /// Builds the whole tables, and after them up to `max_blocks` results.

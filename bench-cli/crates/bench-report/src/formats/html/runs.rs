@@ -130,7 +130,9 @@ fn files(record: &RunRecord) -> Html {
     if path.is_empty() {
         return Html::default();
     }
-    let mut links = vec![html::file_link(path, "log")];
+    // An imported log lies outside the sweep, where `serve` cannot link to it, so show its path.
+    let label = if path.contains("runs/") { "log" } else { path };
+    let mut links = vec![html::file_link(path, label)];
     if let Some(store) = store(record) {
         let stored = |name: &str, label| html::file_link(&format!("{store}/{name}"), label);
         links.extend([
@@ -170,6 +172,12 @@ mod tests {
     use bench_data::examples::example;
 
     use super::*;
+
+    #[test]
+    fn an_imported_log_is_shown_by_its_path() {
+        let imported = example(50, 1).with(|record| record.measured.log = "../50.log".to_owned());
+        assert!(files(&imported).into_string().contains(">../50.log<"));
+    }
 
     #[test]
     fn links_lead_to_the_files_that_a_run_has() {

@@ -23,7 +23,9 @@ pub(crate) fn section(
     report: &SweepReport<'_>,
     plots: &Plots<'_>,
 ) -> Html {
-    let mut ending = Ending::new(conclusions).with_change(report.change);
+    let mut ending = Ending::new(conclusions)
+        .without_terminal_hint()
+        .with_change(report.change);
     if report.progress.is_some() {
         ending = ending.without_resume();
     }
