@@ -52,7 +52,7 @@ pub struct DescriptionArgs {
     /// flags override them. `sweep` also accepts 3d,3e, and then reports a result for each challenge.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = challenges::named)]
     challenge: Vec<&'static Challenge>,
-    /// Batch timeouts, such as 50,100..=400:50 or 0.5s
+    /// Batch timeouts, such as 400,600,800 or 100..500
     #[arg(long, value_name = "LIST", value_parser = timeouts)]
     #[arg(long_help = timeouts_help(DEFAULT_BATCH_TIMEOUTS))]
     batch_timeout: Vec<ValueList>,
@@ -125,7 +125,7 @@ pub(crate) const SEED_HELP: &str =
 pub(crate) fn timeouts_help(default: &str) -> String {
     format!(
         "Batch timeouts: how long a node collects values before it forwards them. A list of durations and ranges, such as \
-         25,50,100..=400:50, 1..=64:x2 or 0.5s. Numbers are milliseconds. `none` is for a node without a batch timeout.\n\n\
+         400,600,800, 100..=400:50, 1..=64:x2 or 0.5s. Numbers are milliseconds. `none` is for a node without a batch timeout.\n\n\
          [default: {default}; none for --bin with --param alone]"
     )
 }

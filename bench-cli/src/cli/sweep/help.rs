@@ -3,9 +3,10 @@
 use clap::Arg;
 
 /// The flags of the README, which come first.
-const FIRST: [&str; 5] = [
+const FIRST: [&str; 6] = [
     "batch-timeout",
     "name",
+    "bin",
     "source",
     "challenge",
     "answer-only",

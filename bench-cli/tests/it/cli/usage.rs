@@ -118,6 +118,14 @@ fn short_help_has_what_a_first_grid_and_its_figure_need() {
     for flag in ["--maelstrom <", "--node-env <", "--node-args <", "--bin <"] {
         assert!(of_sweep.contains(flag), "{flag}: {of_sweep}");
     }
+    assert!(of_sweep.contains("such as 400,600,800"), "{of_sweep}");
+    let mut from_bin = of_sweep
+        .lines()
+        .skip_while(|line| !line.contains("--bin <"));
+    assert!(
+        from_bin.nth(1).unwrap().contains("--source <"),
+        "{of_sweep}"
+    );
 
     let of_plot = help("plot");
     let (_, options) = of_plot.split_once("Options:\n").unwrap();
