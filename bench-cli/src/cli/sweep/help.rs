@@ -25,7 +25,6 @@ const GROUPS: [(&str, &[&str]); 4] = [
         &[
             "strategy",
             "vary",
-            "bin",
             "build",
             "node-args",
             "node-env",

@@ -225,13 +225,14 @@ fn help_headings_have_only_their_own_flags() {
         [
             "batch-timeout",
             "name",
+            "bin",
             "source",
             "challenge",
             "answer-only"
         ]
     );
     for (heading, flag) in [
-        ("Node", "bin"),
+        ("Node", "node-args"),
         ("Values", "runs"),
         ("Output", "out"),
         ("Execution", "jobs"),
