@@ -1,5 +1,6 @@
 //! Each value's stable latency against the time of its broadcast, which `run.html` and `stable-latency.png` show.
 
+use bench_harness::checker::missed_by_final_reads;
 use bench_harness::checker::set_full::{self, Fate};
 use bench_harness::history::History;
 use bench_harness::nemesis::timeline;
@@ -13,8 +14,8 @@ const NANOS_PER_SECOND: f64 = 1e9;
 pub struct Staleness {
     /// When each stable value was broadcast, and its stable latency.
     pub stable: Vec<(f64, f64)>,
-    /// When each lost value was broadcast.
-    pub lost: Vec<f64>,
+    /// When each lost value was broadcast, and the value. Unlike in `results.edn`, it is lost if any node lacks it at the end.
+    pub lost: Vec<(f64, String)>,
     /// Each fault with its start and its end, as far as those lie before `end`.
     pub faults: Vec<(Fault, f64, f64)>,
     /// The time of the last broadcast.
@@ -30,14 +31,14 @@ impl Staleness {
 
         let seconds = |time: u64| time as f64 / NANOS_PER_SECOND;
         let mut values = Staleness::default();
-        for (time, fate) in set_full::fates(history) {
-            values.end = values.end.max(seconds(time));
-            match fate {
-                Fate::Stable { latency_ms } => {
-                    values.stable.push((seconds(time), latency_ms as f64))
-                }
-                Fate::Lost { .. } => values.lost.push(seconds(time)),
-                Fate::NeverRead => {}
+        let missed = missed_by_final_reads(history);
+        for (value, time, fate) in set_full::fates(history) {
+            let time = seconds(time);
+            values.end = values.end.max(time);
+            if missed.contains(&value) || matches!(fate, Fate::Lost { .. }) {
+                values.lost.push((time, history.edn(value).to_string()));
+            } else if let Fate::Stable { latency_ms } = fate {
+                values.stable.push((time, latency_ms as f64));
             }
         }
         for period in timeline::periods(history) {

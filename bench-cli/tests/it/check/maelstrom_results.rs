@@ -267,7 +267,11 @@ fn values_that_final_reads_missed_are_counted_from_the_history() {
         let path = common::recorded().join(run);
         let text = fs::read_to_string(path.join("history.edn")).expect("a recorded history");
         let history = history::file::read_edn(&text).expect("a history");
-        assert_eq!(checker::missed_by_final_reads(&history), missed, "{run}");
+        assert_eq!(
+            checker::missed_by_final_reads(&history).len(),
+            missed,
+            "{run}"
+        );
     }
 }
 
@@ -280,7 +284,7 @@ fn a_read_of_nil_counts_as_an_empty_read() {
 {:index 3, :time 4, :type :ok, :process 1, :f :read, :value nil, :final? true}
 ";
     let history = history::file::read_edn(text).expect("a history");
-    assert_eq!(checker::missed_by_final_reads(&history), 1);
+    assert_eq!(checker::missed_by_final_reads(&history).len(), 1);
     assert_eq!(
         bench_harness::verdict::check(&history, &Settings::default())
             .workload

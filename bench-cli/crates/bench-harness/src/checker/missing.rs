@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::function::Function;
 use crate::history::{Element, History, Op, OpType, OpValue, Process};
 use crate::plural::count;
 use crate::settings::WorkloadKind;
@@ -85,6 +86,32 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
     (!sentences.is_empty()).then(|| sentences.join("; "))
 }
 
+/// Returns the values that were acknowledged or read, but that some node lacked in its final reads.
+///
+/// Maelstrom's checker calls such a value lost only if the very last read of the run lacks it, and otherwise stable.
+pub fn missed_by_final_reads(history: &History) -> FxHashSet<Element> {
+    let mut by_node: FxHashMap<_, FxHashSet<Element>> = FxHashMap::default();
+    for event in final_reads(history, history.clients()) {
+        let values = by_node.entry(history.node_of(event.process)).or_default();
+        if let OpValue::Read(read) = event.value {
+            values.extend(history.values(read));
+        }
+    }
+
+    // A read may also return a value that no client has added, and no node needs to have that one.
+    let known = super::known_to_clients(history);
+    let added = history
+        .events()
+        .iter()
+        .filter_map(|event| match event.value {
+            OpValue::Element(value) if known.contains(&value) => Some(value),
+            _ => None,
+        });
+    added
+        .filter(|value| by_node.values().any(|values| !values.contains(value)))
+        .collect()
+}
+
 /// Iterates over the successful final reads. Maelstrom does not mark those of `g-set`: they are the last
 /// invocation of each client.
 fn final_reads(history: &History, clients: usize) -> impl Iterator<Item = &Op> {
@@ -98,7 +125,9 @@ fn final_reads(history: &History, clients: usize) -> impl Iterator<Item = &Op> {
         .flatten()
         .unwrap_or(u32::MAX);
     history.events().iter().filter(move |event| {
-        event.kind == OpType::Ok && (event.is_final || event.invocation >= first)
+        event.kind == OpType::Ok
+            && event.function == Function::Read
+            && (event.is_final || event.invocation >= first)
     })
 }
 
@@ -200,5 +229,27 @@ mod tests {
                 .unwrap()
                 .starts_with("n2 lacks 1 of 3 values")
         );
+    }
+
+    #[test]
+    fn a_value_is_missed_whichever_node_lacks_it() {
+        let all = [0, 1, 2];
+        let missed = |finals: &[&[usize]]| missed_by_final_reads(&history(3, finals)).len();
+
+        assert_eq!(missed(&[&[0], &all]), 2);
+        assert_eq!(missed(&[&[0, 1], &[1, 2], &all]), 2);
+        assert_eq!(missed(&[&all, &all]), 0);
+        assert_eq!(missed(&[&all, &[0, 1, 2, 9]]), 0, "nobody has added 9");
+        // Process 4 asks the same node as process 0.
+        assert_eq!(missed(&[&[0], &all, &all, &all, &all]), 0);
+    }
+
+    #[test]
+    fn a_counterexample_counts_the_losses_that_maelstrom_overlooks() {
+        let history = history(4, &[&[0], &[0, 1, 2]]);
+        let result = crate::checker::WorkloadResult::of_set(&history);
+
+        assert_eq!(result.set.expect("a set").lost.len(), 1);
+        assert_eq!(result.stories[0].more(), "2 more of this type.");
     }
 }

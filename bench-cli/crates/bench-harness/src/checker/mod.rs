@@ -12,7 +12,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 pub use self::counterexample::never_successful;
 use self::counterexample::{Claim, Counterexample};
-pub use self::missing::missing_values;
+pub use self::missing::{missed_by_final_reads, missing_values};
 pub use self::set_counterexample::missing_at_the_end;
 use self::set_full::{Quantiles, SetFull};
 pub use self::validity::Validity;
@@ -259,33 +259,6 @@ impl Exceptions {
         }
         exceptions
     }
-}
-
-/// Counts the values that were acknowledged or appear in some final read, but are missing from at least one
-/// final read.
-///
-/// Such values had not reached every node by the end, even if the checker considers them stable. An
-/// unacknowledged value that no final read returned does not count.
-pub fn missed_by_final_reads(history: &History) -> usize {
-    let mut anywhere: FxHashSet<Element> = acknowledged(history).collect();
-    let mut everywhere: Option<FxHashSet<Element>> = None;
-    for event in history
-        .events()
-        .iter()
-        .filter(|event| event.is_final && event.kind == OpType::Ok)
-    {
-        let listed: FxHashSet<Element> = match event.value {
-            OpValue::Read(read) => history.values(read).iter().copied().collect(),
-            OpValue::Nil => FxHashSet::default(),
-            _ => continue,
-        };
-        anywhere.extend(&listed);
-        match &mut everywhere {
-            Some(everywhere) => everywhere.retain(|element| listed.contains(element)),
-            None => everywhere = Some(listed),
-        }
-    }
-    everywhere.map_or(0, |everywhere| anywhere.len() - everywhere.len())
 }
 
 /// Returns the values whose broadcasts were acknowledged.

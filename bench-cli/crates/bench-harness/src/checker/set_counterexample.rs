@@ -111,8 +111,13 @@ fn explain(history: &History, missing: &[Element], is_lost: bool) -> Option<Coun
         .map(|lacking| read(lacking, "without"));
     let had = having.iter().take(1).map(|having| read(having, "with"));
     let witnesses = std::iter::once(add).chain(lacked).chain(had).collect();
+    // The chart of stable latencies marks the same values.
+    let lost_count = match super::missed_by_final_reads(history).len() {
+        0 => missing.len(),
+        missed => missed,
+    };
     Some(Counterexample {
-        others: missing.len() - 1,
+        others: lost_count - 1,
         failing: Some(lacking[0].index),
         picture: picture(history, missing, &reads),
         subjects: vec![json::from_edn(&history.edn(value))],

@@ -156,11 +156,17 @@ pub enum Fate {
     NeverRead,
 }
 
-/// Returns the fate of each value, with the time in nanoseconds at which a client tried to add it.
-pub fn fates(history: &History) -> Vec<(u64, Fate)> {
+/// Returns each value with the time in nanoseconds at which a client tried to add it, and its fate.
+pub fn fates(history: &History) -> Vec<(Element, u64, Fate)> {
     let states = final_states(history).into_iter();
     states
-        .map(|state| (history.event(state.added).time, state.fate(history)))
+        .map(|state| {
+            (
+                state.element,
+                history.event(state.added).time,
+                state.fate(history),
+            )
+        })
         .collect()
 }
 

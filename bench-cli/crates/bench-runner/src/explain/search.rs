@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
+use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
 
 use super::fields::{self, MESSAGE_IDS};
@@ -13,19 +14,29 @@ pub(super) struct Search<'a> {
     journal: &'a Journal,
     /// The fields that are skipped.
     counters: BTreeSet<String>,
+    /// Whether the offsets of `kafka` are skipped too.
+    skips_offsets: bool,
 }
 
 impl<'a> Search<'a> {
-    /// Skips the run's counters, for the claim that a message has a value.
+    /// Skips the run's counters and offsets, for the claim that a message has a value.
     pub(super) fn without_counters(history: &History, journal: &'a Journal) -> Search<'a> {
         let counters = fields::counters(history, journal);
-        Search { journal, counters }
+        let skips_offsets = history.workload() == WorkloadKind::Kafka;
+        Search {
+            journal,
+            counters,
+            skips_offsets,
+        }
     }
 
     /// Looks everywhere, for the claim that no message has a value.
     pub(super) fn in_all_fields(journal: &'a Journal) -> Search<'a> {
-        let counters = BTreeSet::new();
-        Search { journal, counters }
+        Search {
+            journal,
+            counters: BTreeSet::new(),
+            skips_offsets: false,
+        }
     }
 
     /// Iterates over the messages that contain all `values`, in the order sent. Two values are taken as a key
@@ -97,8 +108,15 @@ impl<'a> Search<'a> {
         let texts: Vec<String> = values.iter().map(plain).collect();
         self.journal.messages().iter().filter(move |message| {
             // A substring search rules out most messages without parsing them.
-            texts.iter().all(|text| message.body.contains(text))
-                && matches(&payload(&message.body, &self.counters), &texts)
+            if !texts.iter().all(|text| message.body.contains(text)) {
+                return false;
+            }
+
+            let mut payload = payload(&message.body, &self.counters);
+            if self.skips_offsets {
+                remove_offsets(&mut payload);
+            }
+            matches(&payload, &texts)
         })
     }
 }
@@ -145,6 +163,31 @@ fn remove_counters(json: &mut Json, counters: &BTreeSet<String>) {
         }
         _ => {}
     }
+}
+
+/// Removes the fields that hold or ask for offsets, and the offsets from each log of `[offset, message]` pairs. Offsets and
+/// messages are both small numbers. `withoutOffsets` in `page/search.js` does the same for the run's page.
+fn remove_offsets(json: &mut Json) {
+    match json {
+        Json::Array(entries) if entries.iter().all(is_pair_of_numbers) => {
+            for pair in entries.iter_mut().filter_map(Json::as_array_mut) {
+                pair.remove(0);
+            }
+        }
+        Json::Array(items) => items.iter_mut().for_each(remove_offsets),
+        Json::Object(fields) => {
+            fields.retain(|name, _| {
+                !name.ends_with("offset") && !name.ends_with("offsets") && name != "keys"
+            });
+            fields.values_mut().for_each(remove_offsets);
+        }
+        _ => {}
+    }
+}
+
+fn is_pair_of_numbers(json: &Json) -> bool {
+    json.as_array()
+        .is_some_and(|items| items.len() == 2 && items.iter().all(Json::is_number))
 }
 
 /// Returns the children of a JSON value with their names. The items of an array have empty names.
@@ -196,7 +239,6 @@ fn has_together(body: &Json, key: &str, value: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use bench_harness::address::{Address, NodeId, Service};
-    use bench_harness::settings::WorkloadKind;
     use node::Time;
     use serde_json::json;
 
@@ -298,6 +340,29 @@ mod tests {
         for (value, expected) in [(7, Some([0, 1])), (8, None)] {
             let found = search.overwritten(&[json!(value)]);
             assert_eq!(found.map(|both| both.map(|message| message.sent)), expected);
+        }
+    }
+
+    #[test]
+    fn an_offset_is_not_a_message_of_kafka() {
+        let history = history(WorkloadKind::Kafka, &[]);
+        for (body, has_message) in [
+            (
+                json!({"msgs": {"9": [[11, 12], [13, 15], [14, 16]]}}),
+                false,
+            ),
+            (json!({"key": "9", "entries": [[13, 15]]}), false),
+            (json!({"type": "poll", "offsets": {"9": 13}}), false),
+            (json!({"key": "9", "msg": 15, "offset": 13}), false),
+            (json!({"msgs": {"9": [[11, 12], [12, 13]]}}), true),
+            (json!({"key": "9", "msg": 13, "offset": 12}), true),
+            (json!({"key": "9", "log": [13, 15]}), true),
+        ] {
+            let journal = journal(&[(0, 1, 20, body.to_string())]);
+            let search = Search::without_counters(&history, &journal);
+
+            let found = sent_ms(&search, &[json!("9"), json!(13)]);
+            assert_eq!(!found.is_empty(), has_message, "{body}");
         }
     }
 }

@@ -22,9 +22,8 @@ const isKafka = texts.some((text, i) => kindOf(i) === "clients" && /"type": ?"(s
 // An offset says where a message stands, and a list of keys asks for offsets, so neither carries a message.
 function withoutOffsets(name, part) {
   if (name.endsWith("offset") || name.endsWith("offsets") || name === "keys") return undefined;
-  if (name !== "msgs" || !isObject(part) || Array.isArray(part)) return part;
-  const messages = (log) => (Array.isArray(log) ? log.map((entry) => (Array.isArray(entry) ? entry[1] : entry)) : log);
-  return Object.fromEntries(Object.entries(part).map(([key, log]) => [key, messages(log)]));
+  const isPair = (entry) => Array.isArray(entry) && entry.length === 2 && entry.every(Number.isFinite);
+  return Array.isArray(part) && part.every(isPair) ? part.map(([, message]) => [message]) : part;
 }
 
 // Returns the body of message `i` without its counters, or its text if that was truncated.

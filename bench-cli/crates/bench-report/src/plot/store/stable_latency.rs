@@ -69,7 +69,7 @@ pub(super) fn draw(values: &Staleness) -> String {
             values
                 .lost
                 .iter()
-                .map(|&time| (time, values.level_of_lost())),
+                .map(|&(time, _)| (time, values.level_of_lost())),
         );
         let lost = chart.thin(&lost, MAX_POINTS);
         chart.draw(lost.into_iter().map(shapes::rimless_failure));

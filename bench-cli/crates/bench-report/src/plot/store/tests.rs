@@ -78,14 +78,27 @@ fn slow_all_plots_are_written_whatever_the_history() {
 
 #[test]
 fn each_value_is_drawn_with_the_latency_that_the_checker_gives_it() {
-    let history = recorded("partition");
+    let history = recorded("pass");
     let checked = bench_harness::checker::set_full::check(&history);
     let values = Staleness::new(&history).expect("a run of broadcast");
 
     let mut latencies = Vec::from_iter(values.stable.iter().map(|(_, latency)| *latency as u64));
     latencies.sort_unstable();
     assert_eq!(latencies, checked.sorted_stable_latencies);
-    assert_eq!(values.lost.len(), checked.lost.len());
+    assert_eq!(values.lost, []);
+}
+
+#[test]
+fn a_value_that_a_final_read_lacks_is_drawn_as_lost_although_the_checker_calls_it_stable() {
+    let history = recorded("partition");
+    let checked = bench_harness::checker::set_full::check(&history);
+    let values = Staleness::new(&history).expect("a run of broadcast");
+
+    assert_eq!((checked.lost.len(), values.lost.len()), (0, 68));
+    assert_eq!(
+        values.stable.len(),
+        checked.sorted_stable_latencies.len() - 68
+    );
 
     let svg = stable_latency::draw(&values);
     assert!(
@@ -98,7 +111,7 @@ fn each_value_is_drawn_with_the_latency_that_the_checker_gives_it() {
 fn a_lost_value_is_marked_and_counted() {
     let values = Staleness {
         stable: vec![(0.5, 200.0), (2.0, 300.0)],
-        lost: vec![1.0],
+        lost: vec![(1.0, "7".to_owned())],
         faults: Vec::new(),
         end: 2.0,
     };

@@ -117,7 +117,7 @@ impl Case {
             );
         if !judge(&evidence, Policy::SEARCH).failures().is_empty() {
             return Err(CaseFailure::Late {
-                values: checker::missed_by_final_reads(history),
+                values: checker::missed_by_final_reads(history).len(),
             });
         }
         let set = finished.report.workload.set.as_ref();
