@@ -335,7 +335,9 @@ impl Job<'_> {
         let outcome = RerunOutcome::worst_of(&reruns);
         let doubt = match (failure, suspicion, outcome) {
             (None, Some(suspicion), _) => format!("undecided: {suspicion}"),
-            (None, None, RerunOutcome::Spoiled) => confirmation::verdict(outcome).to_owned(),
+            (None, None, RerunOutcome::Spoiled | RerunOutcome::TooShort) => {
+                confirmation::verdict(outcome).to_owned()
+            }
             _ => return Ok(self.print_verdict(outcome, measured, &fresh, &conclusions)),
         };
         outln!();

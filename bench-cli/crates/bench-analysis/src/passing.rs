@@ -61,6 +61,8 @@ pub enum ConfigurationVerdict {
     Passed,
     /// Every run was within the limits, but they are too few or too close to a limit to speak for the next.
     WithinSoFar,
+    /// Every run was within the limits, but they are so short that [their cut](Limits::may_be_met_by_cut) may be why.
+    TooShort,
     /// No run counts: there is none, or the runner failed, or a busy machine can explain each miss.
     NoEvidence,
     /// A swept parameter has no effect, or has not reached the node, so the figures are those of other values.
@@ -132,7 +134,7 @@ impl Judge {
         next_run: NextRun,
     ) -> ConfigurationVerdict {
         let mut by_figures = judge_repetitions(limits, repetitions, next_run);
-        if by_figures.is_within_limits()
+        if by_figures.has_figures_within_limits()
             && self
                 .service(repetitions)
                 .is_some_and(|change| change.is_clearly_worse())
@@ -179,6 +181,9 @@ fn judge_repetitions(
     if !evidence.iter().all(|run| limits.are_met_by(run)) {
         return ConfigurationVerdict::Mixed;
     }
+    if evidence.iter().any(|run| limits.may_be_met_by_cut(run)) {
+        return ConfigurationVerdict::TooShort;
+    }
     let is_complete = evidence.len() > 1 && runs.iter().all(|run| run.is_result());
     let is_predicted = next_run == NextRun::Within || evidence.len() >= PROOF;
     if is_complete && is_predicted {
@@ -197,9 +202,13 @@ impl ConfigurationVerdict {
         )
     }
 
-    /// Like [`ConfigurationVerdict::is_within_limits`], but also true if a delay shows that this was luck.
+    /// Like [`ConfigurationVerdict::is_within_limits`], but also true if a delay or the cut of the runs may explain that.
     pub(crate) fn has_figures_within_limits(self) -> bool {
-        self.is_within_limits() || self == ConfigurationVerdict::BeyondDelay
+        self.is_within_limits()
+            || matches!(
+                self,
+                ConfigurationVerdict::BeyondDelay | ConfigurationVerdict::TooShort
+            )
     }
 
     /// Returns whether the figures say nothing about the configuration.
@@ -214,7 +223,8 @@ impl ConfigurationVerdict {
     pub fn is_ruled_out(self) -> bool {
         matches!(
             self,
-            ConfigurationVerdict::BeyondDelay
+            ConfigurationVerdict::TooShort
+                | ConfigurationVerdict::BeyondDelay
                 | ConfigurationVerdict::ServesLess
                 | ConfigurationVerdict::Mixed
                 | ConfigurationVerdict::Flaky
@@ -228,6 +238,7 @@ impl ConfigurationVerdict {
         match self {
             ConfigurationVerdict::Passed => LimitVerdict::Pass,
             ConfigurationVerdict::WithinSoFar
+            | ConfigurationVerdict::TooShort
             | ConfigurationVerdict::NoEvidence
             | ConfigurationVerdict::NoEffect
             | ConfigurationVerdict::BeyondDelay
@@ -251,7 +262,7 @@ impl From<LimitVerdict> for NextRun {
 
 #[cfg(test)]
 mod tests {
-    use bench_data::examples::{failed, with_max};
+    use bench_data::examples::{failed, with_latencies, with_max};
     use bench_data::record::Status;
 
     use super::*;
@@ -305,5 +316,20 @@ mod tests {
             judged(&[600, 610], &[], NextRun::Within),
             ConfigurationVerdict::Missed
         );
+    }
+
+    #[test]
+    fn shortened_runs_pass_only_with_room_for_their_cut() {
+        for (p95_ms, seconds, expected) in [
+            (400, 2, ConfigurationVerdict::Passed),
+            (1000, 2, ConfigurationVerdict::TooShort),
+            (1200, 5, ConfigurationVerdict::TooShort),
+            (1200, 20, ConfigurationVerdict::Passed),
+            (1300, 2, ConfigurationVerdict::Missed),
+        ] {
+            let run = with_latencies(100, p95_ms, seconds);
+            let verdict = Judge::default().judge(&Limits::of_3e(), &[&run, &run], NextRun::Within);
+            assert_eq!(verdict, expected, "{p95_ms} ms in {seconds} s");
+        }
     }
 }

@@ -7,7 +7,7 @@ use bench_analysis::{Series, Warning, lateness};
 use bench_data::record::{Metrics, Quantile, RunRecord, results};
 use bench_data::spec::{Limits, RunSpec};
 use bench_harness::checker::Validity;
-use bench_runner::challenge::{Challenge, ChallengeVerdict, StageVerdict};
+use bench_runner::challenge::{Challenge, ChallengeVerdict, StageVerdict, WHOLE_RUN_SECONDS};
 use bench_runner::errln;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::store::recorded::folder_of_run;
@@ -97,6 +97,14 @@ impl Stored {
             .is_some_and(|(limits, record)| lateness::may_explain_miss(&limits, record))
     }
 
+    /// Returns whether the run may meet the limits of `challenge` only because it is shortened.
+    fn may_pass_by_cut(&self, challenge: &Challenge) -> bool {
+        let limits = challenge.name.parse::<Limits>().ok();
+        limits
+            .zip(self.record.as_ref())
+            .is_some_and(|(limits, record)| limits.may_be_met_by_cut(record))
+    }
+
     /// Judges a valid run, and returns whether it meets the limits.
     fn judge(&self, challenge: &'static Challenge) -> bool {
         let Stored { run, metrics, .. } = self;
@@ -179,6 +187,14 @@ pub(super) fn report(
     };
     let name = challenge.name;
     match stored {
+        Some(stored)
+            if status != Validity::Invalid.exit_status() && stored.may_pass_by_cut(challenge) =>
+        {
+            errln!(
+                "Cannot decide challenge {name}: the run is too short, and its end may have cut off latencies above the limits. Repeat it with --time-limit {WHOLE_RUN_SECONDS}."
+            );
+            Validity::Unknown.exit_status()
+        }
         _ if status != Validity::Valid.exit_status() => {
             errln!("Challenge {name} is not passed, since that needs a valid run.");
             status

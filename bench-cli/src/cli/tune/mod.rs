@@ -291,7 +291,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         has_recommendation: found.iter().all(|(_, found)| found.recommended.is_some()),
     };
     let status = exit_status(task, &conclude(&runs, View::new(&[spec.limits])));
-    if status == gate::UNDECIDED {
+    if status == gate::UNDECIDED && searched.records.iter().any(|run| run.is_undecided()) {
         gate::print_killed(&searched.records);
     }
     Ok(ExitCode::from(status))

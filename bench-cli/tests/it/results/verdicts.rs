@@ -59,6 +59,11 @@ cases! {
         flags: "--batch-timeout 100,600 --runs 1 --jobs 1",
         gate: 4,
     },
+    shortened_runs_without_room_for_their_cut_pass_nothing: TooShort => Case {
+        behaviour: "max=1500",
+        flags: "--skip-preflight --batch-timeout 600 --jobs 1 --time-limit 2",
+        gate: 4,
+    },
     luck_above_a_delay_passes_nothing: BeyondDelay => Case {
         behaviour: "[ $ms = 300 ] && [ $run = 2 ] && max=3000",
         flags: "--skip-preflight --batch-timeout 300,600 --jobs 1",

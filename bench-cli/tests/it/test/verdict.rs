@@ -106,6 +106,12 @@ fn slow_a_shortened_run_that_cuts_off_most_latencies_is_too_short_to_tell() {
         let said = stdout(&output);
         assert!(said.contains(expected), "{flags}: {said}");
         assert_eq!(output.status.code(), Some(status), "{flags}: {said}");
+
+        let checked = run(
+            &place,
+            &format!("check store/latest --challenge {}", &flags[..2]),
+        );
+        assert_eq!(checked.status.code(), Some(status), "check of {flags}");
     }
 }
 

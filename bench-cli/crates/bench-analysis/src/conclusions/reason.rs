@@ -25,6 +25,7 @@ pub enum Reason {
     MachineTrouble,
     SlowUnderMaelstrom,
     TooFewRuns,
+    TooShort,
     TooClose,
     MissingMetric,
     Unconfirmed,
@@ -61,6 +62,7 @@ impl Reason {
             }
             Doubt::FarTooSlow(_) => Reason::SlowUnderMaelstrom,
             Doubt::Machine(_) => Reason::MachineTrouble,
+            Doubt::Unproven(_, Obstacle::TooShort) => Reason::TooShort,
             Doubt::Unproven(_, Obstacle::TooFewRuns) => Reason::TooFewRuns,
             Doubt::Unproven(candidate, Obstacle::TooClose) => {
                 if candidate.near_limit.is_some() {

@@ -4,6 +4,7 @@ use bench_data::record::RunRecord;
 
 use crate::advice::BestConfiguration;
 use crate::check;
+use crate::passing::ConfigurationVerdict;
 
 /// A recommended configuration, and the runs that were made to confirm it.
 #[derive(Clone, Debug)]
@@ -23,6 +24,8 @@ pub enum RerunOutcome {
     Confirmed,
     /// All runs meet every limit, but a busy machine has spoiled each of them.
     Spoiled,
+    /// All runs meet every limit, but they are so short that their cut may be why.
+    TooShort,
     /// A run has no result, or a miss that the machine may explain.
     Inconclusive,
     Missed,
@@ -48,6 +51,8 @@ impl<'a> Rerun<'a> {
         let verdict = check::verdict(&runs, limits);
         let outcome = if are_all_within && verdict.is_within_limits() {
             RerunOutcome::Confirmed
+        } else if verdict == ConfigurationVerdict::TooShort {
+            RerunOutcome::TooShort
         } else if are_all_within {
             RerunOutcome::Spoiled
         } else if runs.iter().any(|run| run.is_result() && !run.is_ok()) {

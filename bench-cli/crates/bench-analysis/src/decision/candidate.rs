@@ -234,7 +234,7 @@ impl<'a> Candidate<'a> {
     fn rank_within_limits(&self) -> u8 {
         match self.judgement {
             verdict if verdict.is_within_limits() => 0,
-            ConfigurationVerdict::BeyondDelay => 1,
+            verdict if verdict.has_figures_within_limits() => 1,
             _ => 2,
         }
     }

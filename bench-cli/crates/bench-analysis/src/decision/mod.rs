@@ -58,6 +58,8 @@ pub enum Obstacle {
     Flaky,
     /// It serves clients clearly less than the code as it is written.
     ServesLess,
+    /// Its runs are shortened, and their cut may explain why they meet the limits.
+    TooShort,
     /// It has fewer than two runs that count.
     TooFewRuns,
     /// Its prediction interval includes a limit.
@@ -528,6 +530,8 @@ impl<'a> Decision<'a> {
             Obstacle::Flaky
         } else if candidate.judgement == ConfigurationVerdict::ServesLess {
             Obstacle::ServesLess
+        } else if candidate.judgement == ConfigurationVerdict::TooShort {
+            Obstacle::TooShort
         } else if candidate.lacks_clean_runs
             || runs.len() < 2
             || !runs.iter().all(|run| is_evidence(run))

@@ -217,6 +217,14 @@ impl<'a> ChallengeOutcome<'a> {
         }
     }
 
+    /// Returns whether only longer runs can decide the result.
+    pub fn needs_longer_runs(&self) -> bool {
+        matches!(
+            self,
+            ChallengeOutcome::Undecided(Doubt::Unproven(_, Obstacle::TooShort))
+        )
+    }
+
     pub fn grade(&self) -> Grade {
         match self {
             ChallengeOutcome::Passed(_) => Grade::Passed,

@@ -42,7 +42,7 @@ enum CheckOutcome {
     Confirmed,
     /// It may have confirmed its configuration before `tune` was resumed, and found one that is at least as good.
     Superseded,
-    /// Its own runs were fine. The configuration has failed in another attempt, or serves clients less.
+    /// Its own runs were fine. The configuration has failed in another attempt, serves clients less, or needs longer runs.
     RuledOutElsewhere,
     Rejected(Objection),
 }
@@ -102,7 +102,10 @@ impl CheckOutcome {
         if !check.is_complete() || evidence.is_empty() || is_inconclusive(&check.runs, limits) {
             CheckOutcome::Unfinished
         } else if candidate.failure.is_some()
-            || candidate.judgement == ConfigurationVerdict::ServesLess
+            || matches!(
+                candidate.judgement,
+                ConfigurationVerdict::ServesLess | ConfigurationVerdict::TooShort
+            )
         {
             CheckOutcome::RuledOutElsewhere
         } else if candidate.confirmation.is_some() {

@@ -8,6 +8,7 @@ use crate::advice::PROOF;
 use crate::compare::CompareOptions;
 use crate::compare::answers::{Change, ComparisonBasis, Side, Unpaired, changes};
 use crate::compare::step::{ChangeSignificance, MAX_SEARCH_SPREAD};
+use crate::passing::ConfigurationVerdict;
 use crate::runs::SkipReason;
 
 struct Sweeps<'s, 'a> {
@@ -59,9 +60,13 @@ impl Sweeps<'_, '_> {
             && has_passed
             && after.verdict.judgement.is_ruled_out()
         {
-            checks
-                .failures
-                .push(format!("{name} no longer meets {}", change.limits));
+            if after.verdict.judgement == ConfigurationVerdict::TooShort {
+                self.after.doubt_length(checks);
+            } else {
+                checks
+                    .failures
+                    .push(format!("{name} no longer meets {}", change.limits));
+            }
         }
         // A search spends all the latency that the limits allow, so only equal timeouts can compare it.
         let has_equal_timeouts = before.batch_timeout_ms() == after.batch_timeout_ms();

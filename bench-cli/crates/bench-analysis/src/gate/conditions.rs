@@ -315,6 +315,10 @@ fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Che
         return checks.doubt(describe_delay(delay), sweep.settling());
     }
 
+    if decision.outcome().needs_longer_runs() {
+        return sweep.doubt_length(checks);
+    }
+
     match subject.map(|subject| subject.proof) {
         Some(
             ProofResult::Unexplained(failure)

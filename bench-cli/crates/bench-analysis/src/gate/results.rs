@@ -5,11 +5,13 @@ use bench_data::spec::Limits;
 use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
+use bench_runner::challenge::WHOLE_RUN_SECONDS;
 use bench_runner::judge::has_healthy_network;
 
 use super::{Checks, GatedSweep};
 use crate::Proof;
 use crate::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
+use crate::passing::ConfigurationVerdict;
 use crate::proof::Delay;
 use crate::service::MAX_RISE_OF_FAILURES;
 use crate::{View, conclude};
@@ -115,6 +117,13 @@ impl GatedSweep<'_> {
             return checks.doubt(describe_delay(delay), []);
         }
 
+        if result
+            .current()
+            .is_some_and(|current| current.judgement == ConfigurationVerdict::TooShort)
+        {
+            return self.doubt_length(checks);
+        }
+
         if let Some(current) = result.current().filter(|one| one.lacks_prediction) {
             let deciding = self
                 .settling()
@@ -136,6 +145,17 @@ impl GatedSweep<'_> {
                 result.title()
             ),
             [command],
+        );
+    }
+
+    /// Says that the runs are too short for their latencies, and names the command that makes whole ones.
+    pub(super) fn doubt_length(&self, checks: &mut Checks) {
+        checks.doubt(
+            format!(
+                "the runs of {} are so short that their end may have cut off latencies above the limits",
+                self.name
+            ),
+            self.repeated_with(vec!["--time-limit".to_owned(), WHOLE_RUN_SECONDS.to_string()]),
         );
     }
 

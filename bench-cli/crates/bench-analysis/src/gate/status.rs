@@ -58,6 +58,13 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
         }
 
         Task::Tune { .. } if rows.iter().any(RunRecord::is_undecided) => UNDECIDED,
+        Task::Tune { .. }
+            if results
+                .iter()
+                .any(|result| result.outcome.needs_longer_runs()) =>
+        {
+            UNDECIDED
+        }
         Task::Tune { .. } => FAILURE,
 
         Task::Confirm { fresh, .. } if are_only_killed(fresh.grid()) => UNDECIDED,

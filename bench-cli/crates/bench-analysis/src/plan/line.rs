@@ -240,7 +240,7 @@ impl Line {
         line.distrust_cheap_estimates(&groups, limits);
         line.points
             .retain(|point| point.latency.is_finite() && point.cost.is_finite());
-        line
+        line.with_room_for_cut(samples, limits)
     }
 
     /// Raises the cost of a short run to that of whole runs at a longer timeout, but not above what it has measured.

@@ -29,12 +29,14 @@
 //! | `checker` | how many fresh runs a proposed configuration gets, and what they show |
 //! | `check` | whether the figures of those runs confirm it |
 //! | `line` | which timeout the runs so far point to |
+//! | `cut` | how much lower the line aims if the user has shortened the runs |
 //! | `loss` | whether a shorter timeout may stop the node from losing values |
 //! | `short_runs` | how long the initial run and a probe last |
 //! | `forecast` | the runs with a batcher and on `tree4` |
 //! | `outlook` | what is expected after the next wave |
 
 mod checker;
+mod cut;
 mod each_series;
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;

@@ -13,7 +13,7 @@ use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::record::{Metric, RunRecord};
+use crate::record::{Metric, Quantile, RunRecord};
 use crate::spec::run::are_known;
 
 /// Exclusive upper bounds on the metrics of a run.
@@ -106,6 +106,28 @@ impl Limits {
     /// Returns whether any metric of `run` is at or above its bound. A metric that was not measured exceeds none.
     pub fn are_exceeded_by(&self, run: &RunRecord) -> bool {
         !self.missed_by(&[run]).is_empty()
+    }
+
+    /// Returns whether `run` meets the limits, but is so short that [its cut](RunLimits::with_room_for_cut) may be why.
+    pub fn may_be_met_by_cut(&self, run: &RunRecord) -> bool {
+        self.are_met_by(run) && self.with_room_for_cut(run).are_exceeded_by(run)
+    }
+
+    /// Returns the limits that `run` must meet to count as a pass. They are lower than these only for a shortened run.
+    #[must_use]
+    pub fn with_room_for_cut(&self, run: &RunRecord) -> Limits {
+        if !run.run.has_settings() {
+            return self.clone();
+        }
+
+        let latencies = run.latency(Quantile::Max).zip(run.latency(Quantile::P50));
+        let spread = latencies.map_or(Duration::ZERO, |(max, median)| max.saturating_sub(median));
+        self.with_bounds_of(
+            &self
+                .run_limits()
+                .with_room_for_cut(run.settings(), spread)
+                .into(),
+        )
     }
 
     /// Returns the highest ratio of each metric to its bound in `runs`, highest first.

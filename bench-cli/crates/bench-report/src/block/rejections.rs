@@ -262,6 +262,9 @@ pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>, by_maelstrom:
             ConfigurationVerdict::BeyondDelay => {
                 "a value was far too late at a shorter timeout".to_owned()
             }
+            ConfigurationVerdict::TooShort => {
+                "its runs are too short for their latencies".to_owned()
+            }
             judgement if judgement.is_ruled_out() => "a later run missed a limit".to_owned(),
             _ => return format!("{value} is set aside for now, since {}", doubt(candidate)),
         },

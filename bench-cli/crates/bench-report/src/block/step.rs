@@ -72,6 +72,10 @@ impl Step {
             Step::Replay(test) => return test.render(reader),
             Step::Resume(flags) => resume_command(conclusions, folder, flags),
             Step::ResumeConfirm => CommandLine::new("confirm").with_operand(folder),
+            // The spec of `tune` is a whole space of values, of which a sweep would measure all.
+            Step::Repeat(flags) if is_of_tune(conclusions) => CommandLine::new("tune")
+                .with_path("--spec", folder)
+                .with_flags(flags.clone()),
             Step::Repeat(flags) => CommandLine::new("sweep")
                 .with_path("--spec", folder)
                 .with_flags(flags.clone()),
@@ -92,12 +96,15 @@ impl Step {
     }
 }
 
+fn is_of_tune(conclusions: &Conclusions<'_>) -> bool {
+    let runs = conclusions.runs();
+    runs.notes().tuned.is_some() || runs.missing_data().unfinished_search == Some(Searcher::Tune)
+}
+
 /// Returns the command that resumes the sweep in `folder`.
 fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> CommandLine {
     let runs = conclusions.runs();
-    let command = if runs.notes().tuned.is_some()
-        || runs.missing_data().unfinished_search == Some(Searcher::Tune)
-    {
+    let command = if is_of_tune(conclusions) {
         CommandLine::new("tune")
             .with_path("--spec", folder)
             .with_path("--out", folder)

@@ -5,9 +5,10 @@ use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::proof::CLEAN_RUNS;
 use bench_data::spec::Parameter;
 use bench_harness::plural::count;
+use bench_runner::challenge::WHOLE_RUN_SECONDS;
 
 use super::figures::{name, table, table_of_runs};
-use super::{BlockPart, failed, forecast, missed, rejections, the_node};
+use super::{BlockPart, Step, failed, forecast, missed, rejections, the_node};
 use crate::sentences::answer::{too_close_to, values};
 
 pub(super) fn describe<'a>(
@@ -71,7 +72,13 @@ pub(super) fn describe<'a>(
                 .chain(answer.subject())
                 .chain(forecast::best(answer));
             parts = Vec::from_iter(table(columns, answer));
-            parts.extend(missed::remedies(answer));
+            if *why == Obstacle::TooShort {
+                let flags = vec!["--time-limit".to_owned(), WHOLE_RUN_SECONDS.to_string()];
+                parts.push(BlockPart::Text("The end of a run cuts off the latencies of its last values, which may be above the limits.".to_owned()));
+                parts.push(BlockPart::Step(Step::Repeat(flags)));
+            } else {
+                parts.extend(missed::remedies(answer));
+            }
             format!(
                 "{} {}",
                 subject(candidate, answer),
@@ -138,6 +145,7 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
             "is within the limits, with too few runs to tell".to_owned()
         }
         Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
+        Obstacle::TooShort => "is within the limits, in runs that are too short to tell".to_owned(),
         Obstacle::Flaky => "failed in a run that then passed when it was repeated".to_owned(),
         Obstacle::ServesLess => "serves clients less than your current code".to_owned(),
         Obstacle::TooClose if let Some(metric) = candidate.near_limit => {

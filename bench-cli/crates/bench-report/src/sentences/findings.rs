@@ -157,6 +157,7 @@ fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str 
         _ if decision.has_only_rejected(candidate) => REJECTED,
         ConfigurationVerdict::Passed => PASSED,
         ConfigurationVerdict::WithinSoFar
+        | ConfigurationVerdict::TooShort
         | ConfigurationVerdict::NoEvidence
         | ConfigurationVerdict::NoEffect
         | ConfigurationVerdict::Mixed

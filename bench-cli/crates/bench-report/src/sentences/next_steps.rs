@@ -54,6 +54,10 @@ pub(super) fn all(
     {
         return steps;
     }
+    // More runs of the same length would tell nothing, and the result names the command for longer ones.
+    if decision.outcome().needs_longer_runs() {
+        return steps;
+    }
     // The forecast is the next step. Once the node has changed, a new sweep is.
     if conclusions.with_batcher().is_some() || !conclusions.today().changed_files.is_empty() {
         return steps;

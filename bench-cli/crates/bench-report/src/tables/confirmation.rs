@@ -14,6 +14,9 @@ pub fn verdict(outcome: RerunOutcome) -> &'static str {
         RerunOutcome::Spoiled => {
             "undecided: the machine was too busy for these runs to count. Repeat the command when it is idle"
         }
+        RerunOutcome::TooShort => {
+            "undecided: these runs are too short for their latencies. Repeat the sweep with --time-limit 20"
+        }
         RerunOutcome::Inconclusive => {
             "undecided: some runs were late or have no result; repeat them with another --out"
         }

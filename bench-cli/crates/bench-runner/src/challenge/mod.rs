@@ -1,5 +1,6 @@
 //! The Gossip Glomers challenges, with the settings and limits from <https://fly.io/dist-sys/>.
 
+mod shortened;
 mod verdict;
 
 use std::fmt;
@@ -9,6 +10,7 @@ use bench_harness::settings::{
     Availability, Concurrency, ConsistencyModels, Faults, Latency, Nemesis, Settings, WorkloadKind,
 };
 
+pub use self::shortened::WHOLE_RUN_SECONDS;
 pub use self::verdict::{ChallengeVerdict, RunLimits, StageVerdict};
 use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;

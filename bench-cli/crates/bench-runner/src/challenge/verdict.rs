@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use bench_harness::address::{Address, Service};
 use bench_harness::checker;
+use bench_harness::settings::Settings;
 
 use super::{Challenge, ChallengeStage, EfficiencyLimits};
 use crate::config::TestConfig;
 use crate::judge::{Cause, Finding};
 use crate::options::durations;
 use crate::runner::{Measurements, TestResult};
-
-const TOO_SHORT: &str = "the run is too short to tell, since its end has cut off most latencies; leave out --time-limit";
 
 /// The verdict on a valid run of one stage. Displays as a sentence.
 #[derive(Clone, Debug, PartialEq)]
@@ -28,8 +27,6 @@ pub enum StageVerdict {
     PassedWithoutMessages,
     /// The run overrode these flags of the challenge, so it proves nothing about the challenge.
     Deviates(String),
-    /// A shortened run has met the limits, but its end has cut off most latencies.
-    TooShort,
     /// The measured message count and latencies of a broadcast run, whether or not they meet the limits.
     Efficiency {
         limits: EfficiencyLimits,
@@ -73,13 +70,8 @@ impl ChallengeVerdict {
                 .trim_start()
                 .to_owned();
         }
-        let is_shortened = config.settings.time_limit < stage.settings().time_limit;
         let outcome = match outcome {
-            // A latency that is cut off can only be longer, so a miss stands.
             failed if !failed.is_passed() => failed,
-            StageVerdict::Efficiency { .. } if is_shortened && measured.are_latencies_cut_off => {
-                StageVerdict::TooShort
-            }
             _ if !deviations.is_empty() => StageVerdict::Deviates(deviations),
             _ if measured.never_communicated(&config.settings) => {
                 StageVerdict::PassedWithoutMessages
@@ -93,11 +85,8 @@ impl ChallengeVerdict {
         self.outcome.is_passed()
     }
 
-    /// Returns the finding of a run that misses a limit, or cannot tell.
+    /// Returns the finding of a run that misses a limit.
     pub fn finding(&self) -> Option<Finding> {
-        if self.outcome == StageVerdict::TooShort {
-            return Some(Finding::new(Cause::Undecided, TOO_SHORT));
-        }
         (!self.is_passed()).then(|| Finding::new(Cause::Limits, self.outcome.shown_metrics()))
     }
 }
@@ -112,8 +101,7 @@ fn loosened(limits: EfficiencyLimits, own: RunLimits) -> EfficiencyLimits {
 
 impl StageVerdict {
     fn is_passed(&self) -> bool {
-        *self != StageVerdict::TooShort
-            && self.limited_metrics().iter().all(Metric::is_within_limit)
+        self.limited_metrics().iter().all(Metric::is_within_limit)
     }
 
     /// Words the figures that the challenge asks about, if it has any.
@@ -232,6 +220,15 @@ impl RunLimits {
         (!missed.is_empty()).then(|| Finding::new(Cause::Limits, missed.join(", ")))
     }
 
+    /// Returns whether a run meets these limits, but is so short that [its cut](RunLimits::with_room_for_cut) may be why.
+    pub fn may_be_met_by_cut(self, settings: &Settings, measured: &Measurements) -> bool {
+        let Some(ms) = measured.stable_latencies else {
+            return false;
+        };
+        let with_room = self.with_room_for_cut(settings, Duration::from_millis(ms.max - ms.median));
+        self.finding(measured).is_none() && with_room.finding(measured).is_some()
+    }
+
     fn metrics(self, [msgs_per_op, median_ms, max_ms]: [f64; 3]) -> Vec<Metric> {
         let latency = |name, value, limit: Duration| Metric {
             name,
@@ -339,7 +336,6 @@ impl fmt::Display for ChallengeVerdict {
                     "Challenge {name} is passed, although no node sent a message to another one."
                 )
             }
-            StageVerdict::TooShort => write!(f, "Challenge {name} is undecided: {TOO_SHORT}"),
             StageVerdict::Deviates(flags) => {
                 write!(
                     f,

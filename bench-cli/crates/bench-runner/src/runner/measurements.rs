@@ -14,8 +14,6 @@ pub struct Measurements {
     pub(crate) server_messages: u64,
     /// How long values took to become visible to all reads, in milliseconds. Only set workloads measure this.
     pub stable_latencies: Option<Quantiles>,
-    /// Whether the reads ended too early to show most of these latencies in full.
-    pub(crate) are_latencies_cut_off: bool,
 }
 
 impl Measurements {
@@ -25,7 +23,6 @@ impl Measurements {
             operations: report.stats.invocations,
             server_messages: counts.servers.sent,
             stable_latencies: set.and_then(|set| set.stable_latencies),
-            are_latencies_cut_off: set.is_some_and(|set| set.steady_state.are_most_cut_off()),
         }
     }
 

@@ -2,12 +2,14 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
 use bench_harness::settings::{Fault, FaultKind, Faults, Settings, WorkloadKind, node_names};
 use bench_runner::challenge::{
-    Challenge, ChallengeStage, ChallengeVerdict, RunLimits, maelstrom_defaults, workload_settings,
+    Challenge, ChallengeStage, ChallengeVerdict, RunLimits, WHOLE_RUN_SECONDS, maelstrom_defaults,
+    workload_settings,
 };
 use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
@@ -99,6 +101,7 @@ impl TestCase {
             evidence
                 .findings
                 .extend(self.limits.finding(&run.measurements));
+            evidence.findings.extend(self.too_short(run));
         }
         evidence.findings.extend(self.unverified.clone());
         if self
@@ -112,6 +115,35 @@ impl TestCase {
             )]);
         }
         evidence
+    }
+
+    /// Returns the case's own limits, and those of its challenge on the other metrics.
+    pub(super) fn all_limits(&self) -> RunLimits {
+        let of_challenge = self.challenge.and_then(|(challenge, _)| challenge.limits);
+        self.limits
+            .or(of_challenge.map(Into::into).unwrap_or_default())
+    }
+
+    /// Returns the finding of a run that may meet the limits only because it is shortened.
+    fn too_short(&self, run: &ExecutedRun) -> Option<Finding> {
+        if !self
+            .all_limits()
+            .may_be_met_by_cut(&run.spec.settings, &run.measurements)
+        {
+            return None;
+        }
+
+        let mut whole = TestCase {
+            config: run.spec.clone(),
+            count: 1,
+            ..self.clone()
+        };
+        whole.config.settings.time_limit = Duration::from_secs(WHOLE_RUN_SECONDS);
+        let sentence = format!(
+            "the run is too short to tell, since its end may have cut off latencies above the limits; use --time-limit {WHOLE_RUN_SECONDS}"
+        );
+        let advice = format!("To decide:\n  {}", whole.command().render(Reader::Anyone));
+        Some(Finding::new(Cause::Undecided, sentence).with_evidence(advice))
     }
 
     /// Measures a valid run against the case's challenge, if it has one.

@@ -7,7 +7,7 @@ use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
 use bench_runner::causes::{CAUSES_FILE, Causes, RunProblems};
-use bench_runner::challenge::{ChallengeVerdict, StageVerdict};
+use bench_runner::challenge::ChallengeVerdict;
 use bench_runner::error::RunError;
 use bench_runner::explain;
 use bench_runner::judge::{Cause, Finding, Judgement, judge};
@@ -182,12 +182,8 @@ impl RunReport {
         } else {
             lead.headline()
         };
-        self.challenge.take_if(|own| {
-            lead.cause != Cause::Limits
-                || own.is_passed()
-                || own.outcome == StageVerdict::TooShort
-                || lead.doubt.is_some()
-        });
+        self.challenge
+            .take_if(|own| lead.cause != Cause::Limits || own.is_passed() || lead.doubt.is_some());
         if self.verdict == SuiteVerdict::Stale {
             self.explanation = format!("{}.\n{}", self.headline, self.case.search_advice());
         } else if self.explanation.is_empty() && self.verdict != SuiteVerdict::ChallengeFailed {
@@ -217,15 +213,7 @@ impl RunReport {
         }
         let routes = self.routes.iter().flatten().next();
         self.causes = Causes::find(&result.history, &result.journal, routes, &result.stories);
-        let of_challenge = self
-            .case
-            .challenge
-            .and_then(|(challenge, _)| challenge.limits);
-        let limits = self
-            .case
-            .limits
-            .or(of_challenge.map(Into::into).unwrap_or_default());
-        self.miss = performance::miss(limits, &run.measurements, result.validity);
+        self.miss = performance::miss(self.case.all_limits(), &run.measurements, result.validity);
         let mut paragraphs = if routes::exist_in(&result.history) {
             problems::paragraphs_with(self.traffic_warning(run), result)
         } else {

@@ -62,27 +62,6 @@ impl SteadyState {
         quantile(&latencies, 0.5).map(Duration::from_millis)
     }
 
-    /// Returns whether the end of the reads has cut off the latencies of most values.
-    ///
-    /// The older half of the values had the most time to spread. If their median latency exceeds the time that the newer
-    /// half had at most, then the newer half is cut off.
-    pub fn are_most_cut_off(&self) -> bool {
-        let mut samples: Vec<(u64, u64)> = (self.samples.iter())
-            .filter_map(|sample| Some((sample.acknowledged?, sample.latency_ms)))
-            .collect();
-        samples.sort_unstable();
-        let older = &samples[..samples.len().div_ceil(2)];
-
-        let mut latencies: Vec<u64> = older.iter().map(|&(_, latency_ms)| latency_ms).collect();
-        latencies.sort_unstable();
-        match (older.last(), quantile(&latencies, 0.5), self.last_read) {
-            (Some((middle, _)), Some(median_ms), Some(last_read)) => {
-                middle + median_ms * 1_000_000 > last_read
-            }
-            _ => true,
-        }
-    }
-
     /// Returns the times of the steady state, which ends one max latency before the last read. What is left over of a
     /// timeout is taken from its start, where the nodes' timers have not settled yet.
     fn span(&self, batch_timeout: Option<Duration>) -> Option<Range<u64>> {
@@ -180,21 +159,6 @@ mod tests {
         assert_eq!(median_before(10 * SECOND, &cut_off(8)), None);
         assert_eq!(median_before(SECOND, &cut_off(8)), None);
         assert_eq!(median_before(SECOND, &[]), None);
-    }
-
-    #[test]
-    fn most_values_are_cut_off_if_a_latency_outlasts_half_of_the_reads() {
-        for (latency_s, last_read, expected) in [
-            (1, Some(10 * SECOND), false),
-            (5, Some(10 * SECOND), false),
-            (7, Some(10 * SECOND), true),
-            (60, Some(10 * SECOND), true),
-            (1, None, true),
-        ] {
-            let samples = cut_off(latency_s);
-            let state = SteadyState { samples, last_read };
-            assert_eq!(state.are_most_cut_off(), expected, "{latency_s} s");
-        }
     }
 
     /// Returns a history in which each `(client, is_final)` invokes a read, one in each second from 0 on.
