@@ -187,14 +187,6 @@ pub(super) fn report(
     };
     let name = challenge.name;
     match stored {
-        Some(stored)
-            if status != Validity::Invalid.exit_status() && stored.may_pass_by_cut(challenge) =>
-        {
-            errln!(
-                "Cannot decide challenge {name}: the run is too short, and its end may have cut off latencies above the limits. Repeat it with --time-limit {WHOLE_RUN_SECONDS}."
-            );
-            Validity::Unknown.exit_status()
-        }
         _ if status != Validity::Valid.exit_status() => {
             errln!("Challenge {name} is not passed, since that needs a valid run.");
             status
@@ -202,6 +194,12 @@ pub(super) fn report(
         Some(stored) if stored.may_miss_by_lateness(challenge) => {
             errln!(
                 "Cannot decide challenge {name}: the late messages may be why the run misses a limit. Repeat it."
+            );
+            Validity::Unknown.exit_status()
+        }
+        Some(stored) if stored.may_pass_by_cut(challenge) => {
+            errln!(
+                "Cannot decide challenge {name}: the run is too short, and its end may have cut off latencies above the limits. Repeat it with --time-limit {WHOLE_RUN_SECONDS}."
             );
             Validity::Unknown.exit_status()
         }

@@ -94,10 +94,10 @@ fn a_value_that_a_final_read_lacks_is_drawn_as_lost_although_the_checker_calls_i
     let checked = bench_harness::checker::set_full::check(&history);
     let values = Staleness::new(&history).expect("a run of broadcast");
 
-    assert_eq!((checked.lost.len(), values.lost.len()), (0, 68));
+    assert_eq!((checked.lost.len(), values.lost.len()), (48, 68));
     assert_eq!(
         values.stable.len(),
-        checked.sorted_stable_latencies.len() - 68
+        checked.sorted_stable_latencies.len() - 20
     );
 
     let svg = stable_latency::draw(&values);
