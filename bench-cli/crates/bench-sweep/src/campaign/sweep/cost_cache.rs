@@ -1,6 +1,7 @@
 //! Remembers what runs of Maelstrom cost on this machine, in the user's cache.
 //!
 //! There is a file for each node, settings and launcher. Without it, a sweep makes its first run alone to measure the cost.
+//! The cost only chooses the size of the first group. No run is judged by it, since the machine may be faster or slower today.
 
 use std::fs;
 use std::hash::Hasher as _;
@@ -97,7 +98,7 @@ impl CostCache {
         let file = self.file(run)?;
         match cost {
             // The file keeps the time of the run that was alone, so that it expires.
-            Some(cost) if self.read(run).is_ok_and(|stored| !cost.corrects(&stored)) => Ok(()),
+            Some(_) if self.read(run).is_ok() => Ok(()),
             Some(cost) => {
                 fs::create_dir_all(file.with_file_name(""))?;
                 crate::store::folder::replace_file(&file, &toml::to_string(&cost)?)

@@ -11,6 +11,14 @@ use crate::engine::Execute;
 use crate::engine::child::footprint::Footprint;
 use crate::supervise::process::children_cpu;
 
+/// A run that has fallen short of its rate beside others, before any run has shown what the machine manages alone.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Shortfall {
+    index: usize,
+    group: usize,
+    operations: Operations,
+}
+
 impl<E: Execute> Scheduler<'_, E> {
     /// Records the CPU and memory usage of an active run. If its nodes hold a fixed resource, such as a port, that
     /// the nodes of a concurrent run would also need, later runs execute one at a time.
@@ -52,17 +60,68 @@ impl<E: Execute> Scheduler<'_, E> {
         let made = outcome.metrics()?.operations?;
         let operations = Operations::new(made, &job.run.settings)?;
 
-        // The only run of a group counts as executing alone, since the next group starts only after this run's
-        // operations have ended.
-        let is_whole_group =
-            self.pacing.start == Start::Together && self.groups.runs(run.active.group).len() == 1;
-        if is_whole_group || !run.had_concurrent_runs {
+        if self.is_alone(run) {
             self.pacing.operations_alone.count(operations);
             return None;
         }
-        let alone = &mut self.pacing.operations_alone;
-        alone.count_in_parallel(operations);
+        let alone = &self.pacing.operations_alone;
         alone.exceed(operations).then_some(operations)
+    }
+
+    /// Returns whether `run` has the machine to itself during its operations. The only run of a group does, since the
+    /// next group starts only after them.
+    fn is_alone(&self, run: &Started) -> bool {
+        let is_whole_group =
+            self.pacing.start == Start::Together && self.groups.runs(run.active.group).len() == 1;
+        is_whole_group || !run.had_concurrent_runs
+    }
+
+    /// Returns whether a shortfall waits for a run alone, and none is under way.
+    pub(super) fn needs_run_alone(&self) -> bool {
+        !self.shortfalls.is_empty() && !self.running.values().any(|run| self.is_alone(run))
+    }
+
+    /// Makes the next group a single run with the settings of the first shortfall. That is a run which is due anyway, or
+    /// else the repetition of the one that fell short.
+    pub(super) fn choose_run_alone(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
+        let Shortfall {
+            index, operations, ..
+        } = self.shortfalls[0];
+        let job = &self.jobs[index];
+
+        let due = self.queue.iter().position(|&(other, _)| {
+            self.jobs[other].run.settings == job.run.settings && events.is_wanted(other)
+        });
+        if let Some(position) = due {
+            self.queue.make_contiguous()[..=position].rotate_right(1);
+        } else {
+            self.shortfalls.remove(0);
+            let disturbance = Disturbance::FewOperations(operations);
+            self.queue.push_front((index, Some(disturbance)));
+        }
+        self.pacing.jobs.now = None;
+
+        let Operations { made, planned } = operations;
+        events.on(Event::Noted(&format!(
+            "{} made only {made} of about {planned} operations in parallel with other runs, so the next run is made \
+             alone for comparison",
+            job.name
+        )))
+    }
+
+    /// Repeats the runs that have fallen clearly shorter than a run alone, and accepts those that have not.
+    pub(super) fn judge_shortfalls(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
+        for shortfall in std::mem::take(&mut self.shortfalls) {
+            let alone = &self.pacing.operations_alone;
+            if !alone.can_judge(shortfall.operations) {
+                self.shortfalls.push(shortfall);
+            } else if alone.exceed(shortfall.operations) {
+                let disturbance = Disturbance::FewOperations(shortfall.operations);
+                self.queue.push_back((shortfall.index, Some(disturbance)));
+                self.slow_down_after(shortfall.group, events)?;
+            }
+        }
+        Ok(())
     }
 
     /// Records that a run of `group` has ended. If it was the group's last active run, and no run of the group was
@@ -166,6 +225,18 @@ impl<E: Execute> Scheduler<'_, E> {
             };
         }
         let is_blamed_on_others = self.pacing.blames_other_runs(disturbance);
+        if let Disturbance::FewOperations(operations) = disturbance
+            && is_blamed_on_others
+            && run.previous_disturbance.is_none()
+            && !self.pacing.operations_alone.can_judge(operations)
+        {
+            self.shortfalls.push(Shortfall {
+                index: run.index,
+                group: run.active.group,
+                operations,
+            });
+            return Ok(());
+        }
         if let Disturbance::FewOperations(Operations { made, planned }) = disturbance
             && (!is_blamed_on_others || run.previous_disturbance.is_some())
         {
@@ -190,7 +261,11 @@ impl<E: Execute> Scheduler<'_, E> {
                 .is_none()
                 .then_some((run.index, Some(disturbance))),
         );
-        let group = run.active.group;
+        self.slow_down_after(run.active.group, events)
+    }
+
+    /// Reduces the concurrency after a disturbance in `group`, unless it was reduced since that group started.
+    fn slow_down_after(&mut self, group: usize, events: &mut impl Events) -> anyhow::Result<()> {
         if self.groups.has_present_pace(group)
             && self.pacing.reduce_concurrency(self.groups.runs(group))
         {

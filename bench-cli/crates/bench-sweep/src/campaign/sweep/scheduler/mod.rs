@@ -29,6 +29,7 @@ use tokio::sync::mpsc;
 use tokio::task::{Id, JoinSet};
 use tokio::time::{sleep_until, timeout};
 
+use self::feedback::Shortfall;
 use self::group_size::NextGroup;
 pub use self::jobs::{Jobs, Pace};
 pub(crate) use self::known_cost::KnownCost;
@@ -169,6 +170,7 @@ pub(super) async fn execute<E: Execute>(
         jobs,
         groups: LaunchGroups::new(),
         queue: (0..jobs.len()).map(|index| (index, None)).collect(),
+        shortfalls: Vec::new(),
         attempts: vec![0; jobs.len()],
         cpu_before: children_cpu(),
     };
@@ -217,6 +219,8 @@ struct Scheduler<'a, E> {
     /// The job index of each run that is waiting to start. A run that is being repeated also has the disturbance of
     /// its earlier attempt.
     queue: VecDeque<(usize, Option<Disturbance>)>,
+    /// The runs with too few operations that wait for a run alone, which shows whether they must be repeated.
+    shortfalls: Vec<Shortfall>,
     /// How often each run was started.
     attempts: Vec<u32>,
     /// The total CPU time of child processes when the last run ended.
@@ -247,7 +251,7 @@ impl<E: Execute> Scheduler<'_, E> {
         {
             self.queue.pop_front();
         }
-        let is_open = !self.queue.is_empty()
+        let is_open = (!self.queue.is_empty() || self.needs_run_alone())
             && self.stop.current() == Stop::No
             && self
                 .schedule
@@ -263,7 +267,9 @@ impl<E: Execute> Scheduler<'_, E> {
         let Some(group) = self.pacing.admit(&active, latest, self.groups.runs(latest)) else {
             return Ok(None);
         };
-        if group != latest {
+        if group != latest && self.needs_run_alone() {
+            self.choose_run_alone(events)?;
+        } else if group != latest {
             self.size_next_group(group, events)?;
         }
         Ok(self

@@ -1,7 +1,8 @@
 //! Tells whether a run of Maelstrom has lost operations to the runs beside it.
 //!
 //! A busy Maelstrom issues fewer operations before any message is late. That raises the msgs/op of a node that sends on a
-//! timer. On a Mac, it issues fewer even alone, so runs are held against what the machine has managed alone.
+//! timer. On a Mac, it issues fewer even alone, so runs are held against what the machine has managed alone in this
+//! command.
 
 use std::collections::BTreeMap;
 
@@ -20,55 +21,32 @@ pub(super) struct Operations {
 impl Operations {
     /// Returns `None` if faults may have held up the clients.
     pub(crate) fn new(made: u64, settings: &Settings) -> Option<Operations> {
-        let planned = planned_operations(settings);
+        let planned = (settings.rate * settings.time_limit.as_secs_f64()) as u64;
         (planned > 0 && settings.nemesis.faults.is_empty()).then_some(Operations { made, planned })
     }
 }
 
 /// For each number of planned operations, the lowest share that a run has made alone.
 #[derive(Clone, Debug, Default)]
-pub(super) struct OperationsAlone {
-    measured: BTreeMap<u64, f64>,
-    /// Those of earlier sweeps. They count only until this one has its own, since the machine may have been busy then.
-    recalled: BTreeMap<u64, f64>,
-}
+pub(super) struct OperationsAlone(BTreeMap<u64, f64>);
 
 impl OperationsAlone {
     pub(crate) fn count(&mut self, Operations { made, planned }: Operations) {
-        let lowest = self.measured.entry(planned).or_insert(1.0);
+        let lowest = self.0.entry(planned).or_insert(1.0);
         *lowest = lowest.min(made as f64 / planned as f64);
     }
 
-    pub(crate) fn recall(&mut self, planned: u64, share: f64) {
-        self.recalled.insert(planned, share);
+    /// Returns whether a run with as many planned operations has been alone.
+    pub(crate) fn can_judge(&self, operations: Operations) -> bool {
+        self.0.contains_key(&operations.planned)
     }
 
-    /// Raises the cached share of operations if a parallel run has clearly exceeded it.
-    pub(crate) fn count_in_parallel(&mut self, Operations { made, planned }: Operations) {
-        if let Some(recalled) = self.recalled.get_mut(&planned) {
-            let luck = (MAX_DEVIATIONS - 1.0) * deviation_of_operations(planned as f64);
-            *recalled = recalled.max((made as f64 - luck) / planned as f64);
-        }
-    }
-
-    pub(crate) fn share(&self, planned: u64) -> Option<f64> {
-        self.measured
-            .get(&planned)
-            .or(self.recalled.get(&planned))
-            .copied()
-    }
-
-    /// Returns whether a run alone would have made clearly more.
+    /// Returns whether a run alone would have made clearly more. Until one is measured, it is expected to keep its rate.
     pub(crate) fn exceed(&self, Operations { made, planned }: Operations) -> bool {
-        let lowest_of_all = self.measured.values().copied().fold(1.0, f64::min);
-        let share = self.share(planned).unwrap_or(lowest_of_all);
+        let share = self.0.get(&planned).copied().unwrap_or(1.0);
         let deviation = deviation_of_operations(planned as f64);
         (made as f64) < share * planned as f64 - MAX_DEVIATIONS * deviation
     }
-}
-
-pub(super) fn planned_operations(settings: &Settings) -> u64 {
-    (settings.rate * settings.time_limit.as_secs_f64()) as u64
 }
 
 #[cfg(test)]
@@ -101,23 +79,6 @@ mod tests {
         }
         println!("{alone} alone, {in_parallel} in parallel: {alarms} alarms");
         alarms
-    }
-
-    #[test]
-    fn a_share_from_a_busy_day_gives_way_to_better_runs() {
-        let made = |made| Operations {
-            made,
-            planned: 2000,
-        };
-        let mut alone = OperationsAlone::default();
-        alone.recall(2000, 0.8);
-
-        alone.count_in_parallel(made(1650));
-        assert_eq!(alone.share(2000), Some(0.8), "that may be luck");
-        assert!(!alone.exceed(made(1700)));
-
-        alone.count_in_parallel(made(1990));
-        assert!(alone.exceed(made(1700)) && !alone.exceed(made(1900)));
     }
 
     /// With `--nocapture`, this prints how many of 1,000 parallel runs would be repeated:

@@ -7,7 +7,8 @@
 //!   limited by the CPU usage of its runs, by the time that they take to launch, and by the free memory.
 //! - A group may start while the previous group waits for its final reads ([`Overlap`]).
 //! - If a run had late messages, failed or issued too few operations while other runs were active, it is repeated
-//!   with fewer concurrent runs, unless the same problem also occurs in a run that executes alone.
+//!   with fewer concurrent runs, unless the same problem also occurs in a run that executes alone. Too few operations
+//!   are judged only after such a run.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -21,7 +22,6 @@ use super::group_size::{Limit, NextGroup};
 use super::jobs::Jobs;
 use super::known_cost::KnownCost;
 use super::memory::Memory;
-use super::operations::planned_operations;
 use super::operations::{Operations, OperationsAlone};
 use super::overlap::Overlap;
 use super::usage::Usage;
@@ -147,8 +147,8 @@ impl Pacing {
         }
     }
 
-    /// Returns what runs with `settings` have cost. Returns `None` if the next sweep should measure that again, because no run
-    /// was alone on an idle machine, or because runs cannot be made in parallel.
+    /// Returns what runs with `settings` have cost. Returns `None` if the next sweep should measure that again, because a run
+    /// was late although it was alone, or because runs cannot be made in parallel.
     pub(crate) fn known_cost(&self, settings: &Settings) -> Option<KnownCost> {
         if !self.lateness_alone.is_zero() {
             return None;
@@ -156,7 +156,6 @@ impl Pacing {
         Some(KnownCost {
             launch: self.launch,
             memory_bytes: self.memory?.run_bytes(),
-            share_of_operations: self.operations_alone.share(planned_operations(settings))?,
             timeouts: self.usage.as_ref()?.at_timeouts(settings)?,
         })
     }
@@ -174,8 +173,6 @@ impl Pacing {
             memory.count_run(known.memory_bytes);
         }
         self.launch = self.launch.max(known.launch).min(MAX_LAUNCH);
-        self.operations_alone
-            .recall(planned_operations(&run.settings), known.share_of_operations);
     }
 
     /// Sets the size of the first group of `runs`, as far as their cost is known.

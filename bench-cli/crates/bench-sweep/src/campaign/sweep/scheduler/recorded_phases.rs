@@ -26,8 +26,9 @@ struct Machine {
     cores_per_node: f64,
     /// The operations of an undisturbed run.
     operations: u64,
-    /// With more runs in their operations, each loses 7 % of them.
+    /// With more runs in their operations, each loses `lost_percent` of them.
     max_undisturbed: usize,
+    lost_percent: u64,
     fixed_resource: Option<String>,
     load: Mutex<Load>,
 }
@@ -49,6 +50,7 @@ impl Machine {
             cores_per_node: 0.0,
             operations: 2000,
             max_undisturbed: usize::MAX,
+            lost_percent: 7,
             fixed_resource: None,
             load: Mutex::default(),
         }
@@ -114,7 +116,7 @@ impl Execute for Machine {
             let nodes = request.run.settings.node_count as f64;
             let cores = cpu / seconds + nodes * self.cores_per_node;
             if self.pass(phase, seconds, cores).await > self.max_undisturbed {
-                metrics.operations = Some(self.operations * 93 / 100);
+                metrics.operations = Some(self.operations * (100 - self.lost_percent) / 100);
             }
             progress.set_footprint(Footprint {
                 cores,
@@ -241,6 +243,57 @@ async fn a_disturbed_first_group_is_repeated() {
         second.operations.values().all(|&made| made == 2000),
         "{second:?}"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn on_a_slower_day_one_run_is_alone_and_nothing_is_repeated() {
+    // If no run is left to be made alone, one is repeated for that.
+    for (cores, runs, attempts) in [(2, 8, 8), (8, 30, 30), (2, 4, 5), (8, 8, 9)] {
+        let slower = || Machine {
+            operations: 1750,
+            ..Machine::new(cores)
+        };
+        let fast_day = sweep(Machine::new(cores), 1).await;
+        let remembering = sweep_after(&fast_day, slower(), runs).await;
+        let fresh = sweep(slower(), runs).await;
+
+        assert_eq!([remembering.attempts, remembering.warnings], [attempts, 0]);
+        assert!(
+            attempts > runs || remembering.seconds <= fresh.seconds + 5,
+            "{remembering:?} {fresh:?}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_cost_of_a_busy_day_hides_no_lost_operations() {
+    for (cores, max_undisturbed, runs) in [(2, 1, 2), (2, 1, 8), (8, 6, 8), (8, 6, 30)] {
+        let busy = Machine {
+            operations: 1700,
+            ..Machine::new(cores)
+        };
+        let idle = Machine {
+            max_undisturbed,
+            lost_percent: 15,
+            ..Machine::new(cores)
+        };
+        let busy_day = sweep(busy, 1).await;
+        let swept = sweep_after(&busy_day, idle, runs).await;
+
+        assert!(swept.attempts > runs);
+        assert!(
+            swept.operations.values().all(|&made| made == 2000),
+            "{cores} cores: {swept:?}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_share_of_operations_in_an_older_entry_is_ignored() {
+    let known = sweep(Machine::new(2), 1).await.known_cost.unwrap();
+    let entry = toml::to_string(&known).unwrap();
+    let older = format!("share_of_operations = 0.85\n{entry}");
+    assert_eq!(toml::from_str(&older), Ok(known));
 }
 
 #[tokio::test(start_paused = true)]

@@ -133,6 +133,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if started.previous_disturbance == Some(Disturbance::Failed) {
             self.tried_alone(job, status, events)?;
         }
+        self.judge_shortfalls(events)?;
         match disturbance {
             Some(disturbance) => self.repeat_if_disturbed(started, disturbance, job, events),
             None => Ok(()),
