@@ -98,6 +98,25 @@ fn slow_a_command_that_starts_no_version_refuses_and_one_under_maelstrom_notices
 }
 
 #[test]
+fn slow_a_merged_sweep_repeats_a_stored_run() {
+    let project = Project::new(INHERITS);
+    for shard in ["1/2", "2/2"] {
+        let flags = format!("--batch-timeout 300,320 --shard {shard}");
+        assert_eq!(sweep(&project, "", &flags).0, 0);
+    }
+    assert_eq!(project.bench("merge results/mine --no-plots").0, 0);
+    let merged = records(&project.path("results/mine"));
+
+    // The first command finds no witness, and the third finds the one that the second has noted.
+    for (variable, is_changed) in [("FACTOR=4", true), ("UNUSED=1", false), ("FACTOR=4", true)] {
+        let (status, messages) = sweep(&project, variable, "--batch-timeout 300,320");
+        assert_eq!(status, i32::from(is_changed), "{messages}");
+        assert_eq!(messages.contains("behaves differently"), is_changed);
+        assert_eq!(records(&project.path("results/mine")), merged);
+    }
+}
+
+#[test]
 fn slow_a_start_that_fails_ends_the_command_and_moves_nothing() {
     let project = Project::new(r#"write unused ''; script run 'FACTOR=${FACTOR:?}' "$START""#);
     assert_eq!(sweep(&project, "FACTOR=1", "").0, 0);

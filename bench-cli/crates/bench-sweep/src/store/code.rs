@@ -126,9 +126,9 @@ impl Code {
         self.origin.key.as_deref()
     }
 
-    /// Returns whether one machine has made the runs, and not shards or tasks.
-    pub(crate) fn is_whole(&self) -> bool {
-        self.origin.is_whole
+    /// Returns whether the folder holds a sweep, which may have been merged, and not a shard or a submission to Slurm.
+    pub(crate) fn is_sweep(&self) -> bool {
+        self.origin.is_whole || self.origin.shard.is_none() && self.stored.has_runs()
     }
 
     pub(crate) fn list(&self) -> Option<&StoredList> {
@@ -209,8 +209,8 @@ impl Code {
     pub(crate) fn behaviour(&self, today: &TodaysCode<'_>) -> Behaviour {
         let note = self.list.as_ref().and_then(|list| list.witness.as_ref());
         match &today.repeat {
-            // The parts of a divided sweep run on several machines, and have no witness.
-            Some(repeat) if self.origin.is_whole => repeat(self.stored.holder_of_list(), note),
+            // Shards run on several machines, and have no witness. Once they are merged, a stored run stands in for it.
+            Some(repeat) if self.is_sweep() => repeat(self.stored.holder_of_list(), note),
             _ => Behaviour::Unknown,
         }
     }

@@ -128,7 +128,7 @@ impl Options {
             || (sweep.intact_spec())
                 .is_some_and(|stored| settings_that_differ(stored, spec).is_empty());
         let code = Code::read(sweep);
-        if !is_resumed || !code.is_whole() {
+        if !is_resumed || !code.is_sweep() {
             return Ok(());
         }
 
