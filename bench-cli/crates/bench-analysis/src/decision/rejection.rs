@@ -3,7 +3,7 @@
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 
-use super::Candidate;
+use super::{Candidate, MIN_GAIN};
 use crate::check::is_inconclusive;
 use crate::passing::ConfigurationVerdict;
 use crate::runs::Check;
@@ -40,7 +40,7 @@ enum CheckOutcome {
     /// It was cut short, or the machine spoiled it, before any run spoke against its configuration.
     Unfinished,
     Confirmed,
-    /// It may have confirmed its configuration before `tune` was resumed, and found one that is at least as good.
+    /// It may have confirmed its configuration before `tune` went on, and found one that is about as good or better.
     Superseded,
     /// Its own runs were fine. The configuration has failed in another attempt, serves clients less, or needs longer runs.
     RuledOutElsewhere,
@@ -110,7 +110,9 @@ impl CheckOutcome {
             CheckOutcome::RuledOutElsewhere
         } else if candidate.confirmation.is_some() {
             CheckOutcome::Confirmed
-        } else if latest_of_tune.is_some_and(|latest| latest.messages() <= candidate.messages()) {
+        } else if latest_of_tune
+            .is_some_and(|latest| latest.messages() * (1.0 - MIN_GAIN) <= candidate.messages())
+        {
             CheckOutcome::Superseded
         } else if let Some(metric) = candidate.near_limit
             && candidate.judgement != ConfigurationVerdict::BeyondDelay

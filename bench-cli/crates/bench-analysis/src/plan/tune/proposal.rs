@@ -10,7 +10,7 @@ use crate::Proof;
 use crate::advice::describe::describe;
 use crate::advice::{Assessed, LimitVerdict};
 use crate::check::{MAX_CHECKS, Room};
-use crate::passing::ConfigurationVerdict;
+use crate::passing::{ConfigurationVerdict, PROOF};
 use crate::plan::checker::{Checker, Outcome, Size};
 use crate::plan::steps::Planner;
 use crate::plan::{Halt, varies_only_timeout};
@@ -154,9 +154,7 @@ impl Tuner {
 
         let reached = self.reached(proof, check);
         let reached = Proof::new(&reached).with_unbuildable(proof.unbuildable_ms());
-        let completed = self
-            .checker(reached, self.check_size(clock))
-            .complete(check, *room);
+        let completed = self.complete(check, *room, reached, clock);
         if matches!(completed, Err(Halt::Inconclusive)) || check.runs.iter().all(is_spoiled) {
             ensure_results("the check", &check.runs)?;
         }
@@ -170,10 +168,36 @@ impl Tuner {
             *room = Room::Here;
         }
 
-        match self.objection(&proposal, reached)? {
-            Some(step) => Ok(step),
+        if let Some(step) = self.objection(&proposal, reached)? {
+            return Ok(step);
+        }
+        // The leader may owe its saving to luck in the race. A patch is then needed only if the code's own values miss.
+        match self.race.as_written_if_as_good(proposal.leader) {
+            Some(as_written) => self.propose(Some(as_written), proposal.ending, proof, clock),
             None => Ok(Step::Proof(proposal)),
         }
+    }
+
+    /// Halts to add runs to `check` while they can change its outcome.
+    ///
+    /// The code's own values are not given up merely for being close to a limit, since a safer patch would be costlier.
+    /// Their check grows until a run misses, or until it has [`PROOF`] runs, which need no prediction.
+    fn complete(
+        &self,
+        check: &Check,
+        room: Room,
+        proof: Proof<'_>,
+        clock: TimeBudget,
+    ) -> Result<(), Halt> {
+        let size = self.check_size(clock);
+        let outcome = self.checker(proof, size).complete(check, room)?;
+
+        if matches!(outcome, Outcome::Rejected) && proof.runs().is_as_written(&check.planned()?) {
+            let min = size.max.min(PROOF as u32);
+            self.checker(proof, Size { min, ..size })
+                .complete(check, room)?;
+        }
+        Ok(())
     }
 
     /// Halts for the runs that the proof of `proposal` lacks, and recommends it if they pass.

@@ -340,17 +340,15 @@ impl Race {
     }
 
     /// Eliminates a candidate that failed its check, along with nearby candidates. `missed` is the fraction
-    /// by which the check exceeded the limits, and sets the relative distance that counts as nearby.
+    /// by which the check exceeded the limits, and sets the relative distance that counts as nearby. Only their
+    /// own runs eliminate the values of the node's source.
     pub(super) fn refute(&mut self, index: usize, missed: f64) {
         let point = self.candidates[index].point.clone();
         let step = missed.clamp(REFUTE_RADIUS.0, REFUTE_RADIUS.1);
-        for one in &mut self.candidates {
-            one.is_refuted |= one.point == point
-                || one
-                    .point
-                    .iter()
-                    .zip(&point)
-                    .all(|(a, b)| is_near(a, b, step));
+        for other in 0..self.candidates.len() {
+            let mut values = self.candidates[other].point.iter().zip(&point);
+            let is_nearby = values.all(|(a, b)| is_near(a, b, step)) && !self.is_own(other);
+            self.candidates[other].is_refuted |= other == index || is_nearby;
         }
     }
 

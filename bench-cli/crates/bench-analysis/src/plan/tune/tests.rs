@@ -19,9 +19,13 @@ struct Folder {
 
 impl Folder {
     fn new(seed: u64) -> Folder {
+        Folder::with_timer(120, seed)
+    }
+
+    fn with_timer(ms: u64, seed: u64) -> Folder {
         let ExampleSweep {
             request, attempts, ..
-        } = ExampleSweep::with_timer(120, seed);
+        } = ExampleSweep::with_timer(ms, seed);
         let mut spec = request.spec;
         spec.grid.repetitions = 4;
 
@@ -207,6 +211,59 @@ fn no_timeout_above_one_with_a_far_too_late_value_is_recommended() {
         }
     });
     assert!(answer.is_none_or(|ms| ms < 120), "{answer:?}");
+}
+
+/// The timeout in the source of the next tests. [`go_node`] has room below the limits up to about 660 ms.
+const WRITTEN_MS: u64 = 640;
+
+/// Measures a node whose max latency at [`WRITTEN_MS`] takes turns at 1400 and 1950 ms, which predicts nothing about the
+/// limit of 2000 ms. Only its `missing` repetition is beyond that.
+fn scattered(run: RunSpec, missing: Option<u32>) -> RunRecord {
+    let max_ms = match run.repetition {
+        repetition if Some(repetition) == missing => 2050,
+        repetition if repetition % 2 == 0 => 1400,
+        _ => 1950,
+    };
+    let is_as_written = run.batch_timeout_ms() == Some(WRITTEN_MS);
+    let mut record = measure(run, go_node, 0.002);
+    if is_as_written {
+        record.stable_mut().max = Some(std::time::Duration::from_millis(max_ms));
+    }
+    record
+}
+
+#[test]
+fn the_codes_own_timeout_is_checked_until_it_passes_or_misses() {
+    let tuned = |missing| {
+        Folder::with_timer(WRITTEN_MS, 1000).tune(usize::MAX, &|run| scattered(run, missing))
+    };
+    assert_eq!(tuned(None), Some(WRITTEN_MS));
+    assert!(tuned(Some(17)).is_some_and(|ms| ms != WRITTEN_MS));
+}
+
+#[test]
+fn a_patch_must_keep_its_saving_in_its_check() {
+    let tuned = |checked_msgs_per_op: f64| {
+        let mut folder = Folder::with_timer(400, 1000);
+        let mut race = folder.clone();
+        let model = |run: RunSpec, of_patch: f64| {
+            let is_patch = run.batch_timeout_ms() > Some(400);
+            measure(run, |ms| (800.0 / ms, go_node(ms).1), 0.002).with(|record| {
+                if is_patch {
+                    record.metrics_mut().msgs_per_op = Some(of_patch);
+                }
+            })
+        };
+
+        // In the race, every longer timeout seems to save a quarter of the code's 2 msgs/op.
+        race.tune(usize::MAX, &|run| model(run, 1.5));
+        folder.tune(usize::MAX, &|run| {
+            let is_of_race = race.made.contains(&(PathBuf::new(), run.clone()));
+            model(run, if is_of_race { 1.5 } else { checked_msgs_per_op })
+        })
+    };
+    assert_eq!(tuned(2.0), Some(400));
+    assert!(tuned(1.6) > Some(400));
 }
 
 /// The checks of `tune` are found by counting from `check-1`.

@@ -43,10 +43,7 @@ impl Race {
 
     /// Returns the best candidate that is expected to meet the limits. The source's own values win a tie.
     pub(super) fn incumbent(&self) -> Option<usize> {
-        let own = self
-            .ranked(|index| self.has_headroom(index) && self.is_own(index))
-            .first()
-            .copied();
+        let own = self.as_written();
         let safe = self.ranked(|index| {
             self.has_headroom(index) && own.is_none_or(|own| !self.wins_by_noise(index, own))
         });
@@ -55,6 +52,22 @@ impl Race {
             .into_iter()
             .find(|&index| self.is_own_and_as_good(index, best));
         Some(as_good.unwrap_or(best))
+    }
+
+    /// Returns the best candidate with the source's own values, unless a run speaks against it.
+    fn as_written(&self) -> Option<usize> {
+        self.ranked(|index| self.has_headroom(index) && self.is_own(index))
+            .first()
+            .copied()
+    }
+
+    /// Returns the candidate with the source's own values, if `checked` has others and is not clearly better. Unlike the
+    /// scores of the race, the comparison includes the runs of checks.
+    pub(in crate::plan::tune) fn as_written_if_as_good(&self, checked: usize) -> Option<usize> {
+        let as_written = self.as_written()?;
+        let median = |index| Some(self.metric.spread(self.evidence(index))?.median);
+        let has_gain = median(checked)? < median(as_written)? * (1.0 - MIN_GAIN);
+        (!has_gain && !self.is_own(checked)).then_some(as_written)
     }
 
     fn is_own_and_as_good(&self, index: usize, best: usize) -> bool {

@@ -170,6 +170,25 @@ fn a_step_in_the_latency_is_found() {
 }
 
 #[test]
+fn a_failed_check_eliminates_nearby_timeouts_but_not_that_of_the_source() {
+    for (own, is_eliminated) in [(None, true), (Some(600), false)] {
+        let mut race = race(&[100, 600, 610], own, 1);
+        for index in race.enter(race.space.coarse(100)).unwrap() {
+            let run = race.space.run(&race.candidates[index].point, 1).unwrap();
+            race.take([measure(run, go_node, 0.0)]);
+        }
+        let at = |race: &Race, ms| {
+            (0..race.candidates.len())
+                .find(|&index| race.value(0, index) == ms)
+                .unwrap()
+        };
+
+        race.refute(at(&race, 610.0), 0.04);
+        assert_eq!(race.is_out(at(&race, 600.0)), is_eliminated);
+    }
+}
+
+#[test]
 fn unreachable_limits_end_the_search() {
     let (timeout, runs, _) = tune(|ms| (go_node(ms).0, 1200.0 + ms), 0.02, 1);
     assert!(timeout.is_none() && runs <= 40, "{timeout:?} {runs}");
