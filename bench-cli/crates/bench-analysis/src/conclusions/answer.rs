@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use bench_data::record::RunRecord;
 use bench_data::spec::names::plain_name;
 use bench_data::spec::{Limits, RunSpec};
 use bench_runner::options::engine::EngineKind;
@@ -161,7 +162,10 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
             patches: Vec::new(),
         };
 
-        if answer.confirming_engine() == Some(EngineKind::Maelstrom) {
+        if let Some(passed) = answer.outcome.passed()
+            && let Some(confirming) = passed.best.confirmed_elsewhere.first()
+            && confirming.run.engine == EngineKind::Maelstrom
+        {
             answer.basis = SupportingRuns::Confirmed;
         }
         if scenario.has_batcher() && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) {
@@ -296,23 +300,27 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         }
     }
 
-    /// Returns the engine that has measured the figures. A typed table has none.
-    pub fn engine(&self) -> Option<EngineKind> {
-        let own = self.scenario.has_engine().then_some(self.scenario.engine);
-        self.confirming_engine().or(own)
+    /// Returns one of the runs that show the outcome. An undecided result has none.
+    pub fn deciding_run(&self) -> Option<&'a RunRecord> {
+        if let Some(delay) = self.hopeless_delay() {
+            return Some(delay.record);
+        }
+        match self.outcome {
+            ChallengeOutcome::Incorrect { failure: run, .. }
+            | ChallengeOutcome::Missed(Miss::Storm(run)) => Some(run),
+            ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits) => {
+                Some(self.subject()?.deciding_runs()[0])
+            }
+            ChallengeOutcome::Undecided(_) => None,
+        }
     }
 
-    /// Returns the engine that has confirmed a pass, if that is not the sweep's own.
-    fn confirming_engine(&self) -> Option<EngineKind> {
-        Some(
-            self.outcome
-                .passed()?
-                .best
-                .confirmed_elsewhere
-                .first()?
-                .run
-                .engine,
-        )
+    /// Returns the engine that has shown the outcome, or else that of the sweep. A typed table has none.
+    pub fn engine(&self) -> Option<EngineKind> {
+        let run = self
+            .deciding_run()
+            .map_or(&self.scenario, |record| &record.run);
+        run.has_engine().then_some(run.engine)
     }
 
     /// Returns the configuration whose figures stand for the node.

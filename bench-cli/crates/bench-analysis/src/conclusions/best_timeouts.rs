@@ -46,6 +46,8 @@ pub enum BestTimeout {
     Found {
         /// The timeout, and any other value that was chosen with it.
         values: Vec<String>,
+        /// The metric that `tune` has minimised in place of the messages, with its median.
+        minimized: Option<(Metric, f64)>,
         msgs_per_op: Option<f64>,
         support: Support,
     },
@@ -349,7 +351,7 @@ impl BestTimeout {
         match &answer.outcome {
             ChallengeOutcome::Passed(pass) => {
                 let best = &pass.recommendation().best;
-                BestTimeout::found(best, support_of_pass(best, answer))
+                BestTimeout::found(best, support_of_pass(best, answer), answer)
             }
             ChallengeOutcome::Incorrect { .. } => BestTimeout::Fails,
             ChallengeOutcome::Missed(miss) if has_ruled_out_all(*miss, answer) => {
@@ -361,22 +363,27 @@ impl BestTimeout {
     }
 
     fn undecided(doubt: &Doubt<'_>, answer: &ChallengeResult<'_, '_>) -> BestTimeout {
-        match (doubt, answer.decision.map(Decision::choice), answer.value()) {
-            (Doubt::OnlyForecast, _, Some((_, forecast))) => {
-                BestTimeout::found(&forecast.best, Support::Forecast)
-            }
-            (Doubt::NoPartitions(best), ..) => BestTimeout::found(&best.best, Support::Unconfirmed),
-            (Doubt::Unconfirmed, Some(Choice::Best(best)), _) => {
-                BestTimeout::found(best, Support::Unconfirmed)
-            }
-            (Doubt::Unproven(best, _), ..) if best.judgement.is_within_limits() => {
-                BestTimeout::found(best, Support::Unconfirmed)
-            }
-            _ => BestTimeout::Undecided,
-        }
+        let (best, support) = match (doubt, answer.decision.map(Decision::choice), answer.value()) {
+            (Doubt::OnlyForecast, _, Some((_, forecast))) => (&forecast.best, Support::Forecast),
+            (Doubt::NoPartitions(best), ..) => (&best.best, Support::Unconfirmed),
+            (Doubt::Unconfirmed, Some(Choice::Best(cheapest)), _) => (
+                best_for_objective(answer).unwrap_or(cheapest),
+                Support::Unconfirmed,
+            ),
+            (Doubt::Unproven(cheapest, _), ..) if cheapest.judgement.is_within_limits() => (
+                best_for_objective(answer).unwrap_or(cheapest),
+                Support::Unconfirmed,
+            ),
+            _ => return BestTimeout::Undecided,
+        };
+        BestTimeout::found(best, support, answer)
     }
 
-    fn found(best: &Candidate<'_>, support: Support) -> BestTimeout {
+    fn found(
+        best: &Candidate<'_>,
+        support: Support,
+        answer: &ChallengeResult<'_, '_>,
+    ) -> BestTimeout {
         let run = best.run();
         let timeout = match run.batch_timeout_ms() {
             Some(ms) if !has_idle_timer(&best.runs) => Some(format!("{ms} ms")),
@@ -387,29 +394,45 @@ impl BestTimeout {
             .parameters
             .iter()
             .map(|(name, _)| Parameter::User(name.clone()).label(run));
-        let messages = Metric::MsgsPerOp.spread(best.deciding_runs().iter().copied());
+        let median =
+            |metric: Metric| Some(metric.spread(best.deciding_runs().iter().copied())?.median);
 
         BestTimeout::Found {
             values: timeout.into_iter().chain(parameters).collect(),
-            msgs_per_op: messages.map(|messages| messages.median),
+            minimized: objective(answer).and_then(|metric| Some((metric, median(metric)?))),
+            msgs_per_op: median(Metric::MsgsPerOp),
             support,
         }
     }
 
-    /// Returns a key that is lower for a result that is nearer to a pass, or cheaper.
+    /// Returns a key that is lower for a result that is nearer to a pass, or better in what the search has minimised.
     fn rank(&self) -> (u8, Option<(Support, Option<f64>)>) {
         match self {
             BestTimeout::Found {
                 support,
+                minimized,
                 msgs_per_op,
                 ..
-            } => (0, Some((*support, *msgs_per_op))),
+            } => {
+                let score = minimized.map(|(_, median)| median).or(*msgs_per_op);
+                (0, Some((*support, score)))
+            }
             BestTimeout::Undecided => (1, None),
             BestTimeout::NoneMeasured => (2, None),
             BestTimeout::NonePasses => (3, None),
             BestTimeout::Fails => (4, None),
         }
     }
+}
+
+/// Returns what `tune` has minimised, unless that is the messages.
+fn objective(answer: &ChallengeResult<'_, '_>) -> Option<Metric> {
+    let decision = answer.decision.or(answer.forecast)?;
+    decision.objective(answer.conclusions.runs())
+}
+
+fn best_for_objective<'c, 'a>(answer: &ChallengeResult<'c, 'a>) -> Option<&'c Candidate<'a>> {
+    answer.decision?.lowest_within_limits(objective(answer)?)
 }
 
 fn support_of_pass(best: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Support {

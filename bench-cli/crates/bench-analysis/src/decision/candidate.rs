@@ -40,7 +40,7 @@ pub struct Candidate<'a> {
     pub near_limit: Option<Metric>,
     /// The runs on another engine that have confirmed it, in a check or by `confirm`.
     pub(crate) confirmed_elsewhere: Vec<&'a RunRecord>,
-    /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
+    /// The runs of `confirm` on another engine, if they speak against it. They are never pooled with its `runs`.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
     pub confirmation: Option<&'a Confirmation>,
@@ -104,7 +104,13 @@ impl<'a> Candidate<'a> {
                 Vec::from_iter(confirmation.iter().flat_map(|check| &check.runs));
             confirmed_elsewhere.retain(|run| run.run.engine != runs[0].run.engine && run.is_ok());
             match judge.judge(limits, &refutation, NextRun::Unknown) {
-                elsewhere if elsewhere.is_ruled_out() => judgement = judgement.max(elsewhere),
+                elsewhere if elsewhere.is_ruled_out() => {
+                    // A pass on a third engine does not soften the verdict of the one that objects.
+                    let objecting = objecting_engine(&refutation, limits);
+                    refutation.retain(|run| Some(run.run.engine) == objecting);
+                    let by_itself = judge.judge(limits, &refutation, NextRun::Unknown);
+                    judgement = judgement.max(elsewhere).max(by_itself);
+                }
                 elsewhere
                     if elsewhere.is_within_limits()
                         && refutation
@@ -136,6 +142,10 @@ impl<'a> Candidate<'a> {
                 confirmation = None;
             }
 
+            if !judgement.is_within_limits() {
+                confirmed_elsewhere.clear();
+            }
+
             let lacks_prediction = judgement == ConfigurationVerdict::WithinSoFar
                 && sweep.is_as_written(&runs[0].run)
                 && !proof.shows_bug()
@@ -145,7 +155,14 @@ impl<'a> Candidate<'a> {
             assessed.verdict = judgement.verdict();
             candidates.push(Candidate {
                 service: judge.service(&runs),
-                near_limit: near_limit(&runs, limits),
+                near_limit: near_limit(
+                    if refutation.is_empty() {
+                        &runs
+                    } else {
+                        &refutation
+                    },
+                    limits,
+                ),
                 confirmed_elsewhere,
                 assessed,
                 judgement,
@@ -174,9 +191,9 @@ impl<'a> Candidate<'a> {
         )
     }
 
-    /// Lists the limits that any of its runs has missed.
+    /// Lists the limits that any of its [deciding runs](Candidate::deciding_runs) has missed.
     pub fn missed(&self, limits: &Limits) -> Vec<Metric> {
-        let mut missed = limits.missed_by(&[&self.runs[..], &self.refutation].concat());
+        let mut missed = limits.missed_by(self.deciding_runs());
         if self.runs.iter().any(|run| run.is_storm_beyond(limits)) {
             missed.push(Metric::MsgsPerOp);
         }
@@ -200,12 +217,14 @@ impl<'a> Candidate<'a> {
         }
     }
 
-    /// Returns the runs whose figures a result shows.
+    /// Returns the runs that have had the last word, all of one engine. A result shows their figures, and names their engine.
     pub fn deciding_runs(&self) -> &[&'a RunRecord] {
-        if self.confirmed_elsewhere.is_empty() {
-            &self.runs
-        } else {
+        if !self.refutation.is_empty() {
+            &self.refutation
+        } else if !self.confirmed_elsewhere.is_empty() {
             &self.confirmed_elsewhere
+        } else {
+            &self.runs
         }
     }
 
@@ -251,6 +270,15 @@ pub fn near_limit(runs: &[&RunRecord], limits: &Limits) -> Option<Metric> {
     const NEAR: Range<f64> = 0.8..1.0;
     let (metric, highest_load) = *limits.loads(runs).first()?;
     NEAR.contains(&highest_load).then_some(metric)
+}
+
+/// Finds the engine on which one of `runs` has failed, or else has missed a limit. Maelstrom comes before the others.
+fn objecting_engine(runs: &[&RunRecord], limits: &Limits) -> Option<EngineKind> {
+    let objection = runs
+        .iter()
+        .filter(|run| !limits.are_met_by(run))
+        .max_by_key(|run| (run.has_failed(), run.run.engine == EngineKind::Maelstrom))?;
+    Some(objection.run.engine)
 }
 
 fn find_confirmation<'a>(

@@ -29,6 +29,15 @@ impl<'a> Decision<'a> {
         (tuned.bounds == self.limits().bounds).then_some(objective)
     }
 
+    /// Returns the configuration with the lowest `metric` among those that neither a run nor a check speaks against.
+    pub(crate) fn lowest_within_limits(&self, metric: Metric) -> Option<&Candidate<'a>> {
+        let open = self.candidates().iter().filter(|candidate| {
+            candidate.judgement.is_within_limits() && !self.is_rejected_for_good(candidate)
+        });
+        let medians = open.filter_map(|candidate| Some((candidate, candidate.median(metric)?)));
+        Some(medians.min_by(|a, b| a.1.total_cmp(&b.1))?.0)
+    }
+
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
     pub fn needs_batching(&self) -> bool {
         self.remedy()

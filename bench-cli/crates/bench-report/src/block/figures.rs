@@ -4,7 +4,7 @@ use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision};
 use bench_data::record::{Metric, RunRecord};
 use bench_runner::output::sheet::Sheet;
 
-use super::{BlockPart, the_node};
+use super::{BlockPart, measured_by, the_node};
 use crate::sentences::answer::values;
 
 /// Builds a column for each of `candidates`. Returns `None` if none of them has a figure.
@@ -20,7 +20,7 @@ pub(super) fn table<'c, 'a: 'c>(
     table_of_runs(columns.collect(), answer)
 }
 
-/// Like [`table`], for the heading and the runs of each column.
+/// Like [`table`], for the heading and the runs of each column. A column names its engine if that is not the result's.
 pub(super) fn table_of_runs(
     mut columns: Vec<(String, &[&RunRecord])>,
     answer: &ChallengeResult<'_, '_>,
@@ -40,9 +40,13 @@ pub(super) fn table_of_runs(
     }
 
     let mut sheet = Sheet::new(&[""]);
-    sheet
-        .header
-        .extend(columns.iter().map(|(heading, _)| heading.clone()));
+    for (heading, runs) in &columns {
+        let remark = match answer.engine() {
+            Some(engine) if engine != runs[0].run.engine => measured_by(runs[0]),
+            _ => "",
+        };
+        sheet.header.push(format!("{heading}{remark}"));
+    }
     sheet.header.push("limit".to_owned());
     for metric in metrics {
         let measured = (columns.iter()).map(|(_, runs)| cell(metric, runs, limits.bound(metric)));

@@ -54,10 +54,6 @@ pub(super) fn all(
     {
         return steps;
     }
-    // More runs of the same length would tell nothing, and the result names the command for longer ones.
-    if decision.outcome().needs_longer_runs() {
-        return steps;
-    }
     // The forecast is the next step. Once the node has changed, a new sweep is.
     if conclusions.with_batcher().is_some() || !conclusions.today().changed_files.is_empty() {
         return steps;
@@ -86,7 +82,8 @@ fn further_runs(
     sweep: Option<Described<'_>>,
 ) -> Vec<(String, CommandLine)> {
     let mut steps = Vec::new();
-    if sweep.is_none() && !is_repeatable(scenario) {
+    // If the runs are too short, more of them would tell nothing, and the result names the command for longer ones.
+    if sweep.is_none() && !is_repeatable(scenario) || decision.outcome().needs_longer_runs() {
         return steps;
     }
     let limits = limits_to_name(conclusions, sweep);

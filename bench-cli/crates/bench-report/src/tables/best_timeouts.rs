@@ -39,10 +39,15 @@ fn cell(best: &BestTimeout) -> String {
     let text = match best {
         BestTimeout::Found {
             values,
+            minimized,
             msgs_per_op,
             ..
         } => {
             let mut parts = values.clone();
+            parts.extend(
+                minimized
+                    .map(|(metric, median)| format!("{} {}", metric.label(), metric.show(median))),
+            );
             parts.extend(msgs_per_op.map(|messages| format!("{messages:.2} msgs/op")));
             parts.join(", ")
         }

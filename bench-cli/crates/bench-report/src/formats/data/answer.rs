@@ -19,7 +19,6 @@ struct Entry<'a> {
     reason: Reason,
     limits: BTreeMap<&'static str, f64>,
     missed_limits: Vec<&'static str>,
-    engine: Option<String>,
     #[serde(flatten)]
     figures: Figures,
     patch: Option<&'a String>,
@@ -83,6 +82,7 @@ fn to_json(value: &ParameterValue) -> serde_json::Value {
 
 #[derive(Default, Serialize)]
 struct Figures {
+    engine: Option<String>,
     configuration: Option<String>,
     batch_timeout_ms: Option<u64>,
     parameters: BTreeMap<String, serde_json::Value>,
@@ -100,7 +100,9 @@ impl Figures {
                     .median,
             )
         };
+        let run = &candidate.deciding_runs()[0].run;
         Figures {
+            engine: run.has_engine().then(|| run.engine.to_string()),
             configuration: Some(crate::sentences::answer::values(candidate.run())),
             batch_timeout_ms: candidate.run().batch_timeout_ms(),
             parameters: candidate
@@ -136,8 +138,13 @@ pub fn json(answers: &[ChallengeResult<'_, '_>]) -> anyhow::Result<String> {
                 .collect(),
             missed_limits: answer.missed_limits().into_iter().map(key).collect(),
             current: Current::new(answer),
-            engine: answer.engine().map(|engine| engine.to_string()),
-            figures: answer.subject().map(Figures::new).unwrap_or_default(),
+            figures: match answer.subject() {
+                Some(subject) => Figures::new(subject),
+                None => Figures {
+                    engine: answer.engine().map(|engine| engine.to_string()),
+                    ..Figures::default()
+                },
+            },
             patch: answer.patches.first(),
             forecast: forecast.map(|forecast| Figures::new(&forecast.best)),
             generator: GENERATOR,
