@@ -46,9 +46,8 @@ pub enum BestTimeout {
     Found {
         /// The timeout, and any other value that was chosen with it.
         values: Vec<String>,
-        /// The metric that `tune` has minimised in place of the messages, with its median.
-        minimized: Option<(Metric, f64)>,
-        msgs_per_op: Option<f64>,
+        /// The metric in which the timeout is the best, with its median. That is msgs/op, unless `tune` has minimised another.
+        score: Option<(Metric, f64)>,
         support: Support,
     },
     Undecided,
@@ -394,13 +393,12 @@ impl BestTimeout {
             .parameters
             .iter()
             .map(|(name, _)| Parameter::User(name.clone()).label(run));
-        let median =
-            |metric: Metric| Some(metric.spread(best.deciding_runs().iter().copied())?.median);
+        let metric = objective(answer).unwrap_or(Metric::MsgsPerOp);
+        let spread = metric.spread(best.deciding_runs().iter().copied());
 
         BestTimeout::Found {
             values: timeout.into_iter().chain(parameters).collect(),
-            minimized: objective(answer).and_then(|metric| Some((metric, median(metric)?))),
-            msgs_per_op: median(Metric::MsgsPerOp),
+            score: spread.map(|spread| (metric, spread.median)),
             support,
         }
     }
@@ -408,14 +406,8 @@ impl BestTimeout {
     /// Returns a key that is lower for a result that is nearer to a pass, or better in what the search has minimised.
     fn rank(&self) -> (u8, Option<(Support, Option<f64>)>) {
         match self {
-            BestTimeout::Found {
-                support,
-                minimized,
-                msgs_per_op,
-                ..
-            } => {
-                let score = minimized.map(|(_, median)| median).or(*msgs_per_op);
-                (0, Some((*support, score)))
+            BestTimeout::Found { support, score, .. } => {
+                (0, Some((*support, score.map(|(_, median)| median))))
             }
             BestTimeout::Undecided => (1, None),
             BestTimeout::NoneMeasured => (2, None),

@@ -139,7 +139,7 @@ fn each_design_has_its_best_timeout_for_the_metric_that_tune_has_minimised() {
 
     for (objective, cell) in [
         (None, "1600 ms, 0.62 msgs/op"),
-        (Some(Metric::Max), "100 ms, max 190 ms, 10.00 msgs/op"),
+        (Some(Metric::Max), "100 ms, max 190 ms"),
     ] {
         runs.notes_mut().objective = objective;
         let (text, _) = shown(&runs);

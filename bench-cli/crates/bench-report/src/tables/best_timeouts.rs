@@ -1,6 +1,7 @@
 //! The table of best timeouts, with a row for each setting and a column for each design.
 
 use bench_analysis::conclusions::best_timeouts::{BestTimeout, BestTimeouts, Support};
+use bench_data::record::Metric;
 use bench_runner::output::sheet::Sheet;
 
 use crate::plot::rename::{self, Rename};
@@ -37,18 +38,9 @@ pub(crate) fn sheet(table: &BestTimeouts, renames: &[Rename]) -> Sheet {
 
 fn cell(best: &BestTimeout) -> String {
     let text = match best {
-        BestTimeout::Found {
-            values,
-            minimized,
-            msgs_per_op,
-            ..
-        } => {
+        BestTimeout::Found { values, score, .. } => {
             let mut parts = values.clone();
-            parts.extend(
-                minimized
-                    .map(|(metric, median)| format!("{} {}", metric.label(), metric.show(median))),
-            );
-            parts.extend(msgs_per_op.map(|messages| format!("{messages:.2} msgs/op")));
+            parts.extend(score.map(|(metric, median)| describe_score(metric, median)));
             parts.join(", ")
         }
         BestTimeout::Undecided => "undecided".to_owned(),
@@ -59,6 +51,14 @@ fn cell(best: &BestTimeout) -> String {
     match mark(best) {
         Some((sign, _)) => format!("{text} {sign}"),
         None => text,
+    }
+}
+
+fn describe_score(metric: Metric, median: f64) -> String {
+    if metric == Metric::MsgsPerOp {
+        format!("{median:.2} msgs/op")
+    } else {
+        format!("{} {}", metric.label(), metric.show(median))
     }
 }
 
