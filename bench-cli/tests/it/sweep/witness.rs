@@ -102,7 +102,8 @@ fn slow_a_merged_sweep_repeats_a_stored_run() {
     let project = Project::new(INHERITS);
     for shard in ["1/2", "2/2"] {
         let flags = format!("--batch-timeout 300,320 --shard {shard}");
-        assert_eq!(sweep(&project, "", &flags).0, 0);
+        // The gate is undecided until the shards are merged.
+        assert_eq!(sweep(&project, "", &flags).0, 4);
     }
     assert_eq!(project.bench("merge results/mine --no-plots").0, 0);
     let merged = records(&project.path("results/mine"));

@@ -2,9 +2,10 @@
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision};
 use bench_data::record::{Metric, RunRecord};
+use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
 
-use super::{BlockPart, measured_by, the_node};
+use super::{BlockPart, the_node};
 use crate::sentences::answer::values;
 
 /// Builds a column for each of `candidates`. Returns `None` if none of them has a figure.
@@ -42,7 +43,7 @@ pub(super) fn table_of_runs(
     let mut sheet = Sheet::new(&[""]);
     for (heading, runs) in &columns {
         let remark = match answer.engine() {
-            Some(engine) if engine != runs[0].run.engine => measured_by(runs[0]),
+            Some(engine) if engine != runs[0].run.engine => engine_remark(runs[0]),
             _ => "",
         };
         sheet.header.push(format!("{heading}{remark}"));
@@ -64,6 +65,15 @@ pub(super) fn table_of_runs(
         );
     }
     Some(BlockPart::Figures(sheet))
+}
+
+/// Names the engine of `record` briefly enough for the heading of a column.
+fn engine_remark(record: &RunRecord) -> &'static str {
+    match record.run.engine {
+        EngineKind::Maelstrom => " (Maelstrom)",
+        _ if record.is_simulated() => " (simulated)",
+        _ => " (real time)",
+    }
 }
 
 /// Shows the median of `runs`, and the worst of them if that differs, since a limit holds for each run.

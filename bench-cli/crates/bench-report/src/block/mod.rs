@@ -272,17 +272,14 @@ fn explained_runs<'a>(answer: &ChallengeResult<'_, 'a>) -> Vec<&'a RunRecord> {
 
 /// Names the engine, as the end of a headline.
 fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
-    match (answer.deciding_run(), answer.basis) {
-        (Some(_), SupportingRuns::Confirmed) => " (confirmed by Maelstrom)",
-        (Some(record), _) if record.run.has_engine() => measured_by(record),
-        _ => "",
-    }
-}
+    let record = answer.deciding_run();
+    let Some(record) = record.filter(|record| record.run.has_engine()) else {
+        return "";
+    };
 
-/// Names the engine of `record`, after a headline or the heading of a column.
-fn measured_by(record: &RunRecord) -> &'static str {
-    match record.run.engine {
-        EngineKind::Maelstrom => " (measured by Maelstrom)",
+    match (answer.basis, record.run.engine) {
+        (SupportingRuns::Confirmed, _) => " (confirmed by Maelstrom)",
+        (_, EngineKind::Maelstrom) => " (measured by Maelstrom)",
         _ if record.is_simulated() => " (simulated)",
         _ => " (measured in real time)",
     }
