@@ -1,5 +1,6 @@
 //! Gates, from their flags to their exit statuses. The unit tests of `bench_analysis::gate` have the rules.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Output;
 
@@ -55,6 +56,51 @@ fn a_sweep_with_other_settings_is_repeated_with_those_of_the_baseline() {
     follow_advice(&place, &undecided);
     let repeated = run("compare old new-2 --fail-on-regression");
     assert_ends(&repeated, 0, "passed: ");
+}
+
+#[test]
+fn an_undecided_search_and_its_gate_print_one_command_which_decides() {
+    let place = Place::new();
+    let run = |line: &str| crate::common::bench(place.0.path(), line);
+    // Four hops of 100 ms stay just below this limit.
+    let search = "sweep --engine simulated --strategy gossip --topology line --node-count 5 --rate 30 \
+                  --max-latency 400 --answer-only --seed 1 --out line -q";
+    let undecided = run(&format!("{search} --fail-if unmet"));
+    assert_ends(&undecided, 4, "too close to the limit on the max latency");
+
+    let said = stdout(&undecided);
+    let commands = said.lines().filter_map(|line| line.split_once(" sweep --"));
+    let commands: BTreeSet<&str> = commands.map(|(_, flags)| flags).collect();
+    assert_eq!(commands.len(), 1, "{said}");
+    for condition in ["unmet", "unmet-anywhere"] {
+        let checked = run(&format!("plot line --fail-if {condition}"));
+        assert_ends(&checked, 4, "--runs 19");
+    }
+    follow_advice(&place, &undecided);
+}
+
+#[test]
+fn a_gate_on_a_listed_grid_passes_on_one_run_and_says_so() {
+    let place = Place::new();
+    let sweep = "sweep --engine simulated --node-count 5 --challenge 3e --batch-timeout 200 --runs 1 --fail-if unmet";
+    let output = crate::common::bench(place.0.path(), sweep);
+    assert_ends(&output, 0, "meets the limits in every run (1 run)");
+}
+
+#[cfg(simulated)]
+#[test]
+fn slow_a_failing_gate_announces_no_pass() {
+    let place = Place::new();
+    let arguments = "--batch-timeout ${BATCH_MS}ms";
+    let node = crate::common::built_node();
+    write_shell_node(&place.path("node.sh"), "BATCH_MS=3000", &node, arguments);
+    let sweep = "sweep --source node.sh --vary BATCH_MS:ms --engine simulated --node-count 3 --rate 30 --challenge 3e \
+                 --answer-only --fail-if unmet-without-patch";
+
+    let output = crate::common::bench(place.0.path(), sweep);
+    assert_ends(&output, 3, "would pass");
+    let said = stdout(&output) + &stderr(&output);
+    assert!(!said.contains(": passed"), "{said}");
 }
 
 #[test]

@@ -118,13 +118,17 @@ impl<'a> Search<'a> {
         let next = next.filter(|ms| is_in_budget && !self.has_checked(*ms));
 
         self.try_above_latency(next.or(best), &known)?;
-        // Each further check is another chance to pass by luck. So a search without a result keeps to its budget, and
-        // gives no second chance to a node that is late now and then.
+        // Each further check is another chance to pass by luck. So a search without a result gives none to a node that
+        // is late now and then, and once its budget is spent, only to a timeout at which a whole run met the limits.
         let is_rarely_late = self.delays.rarely_late().any(|late| self.has(&late.run));
-        let may_check_others =
-            may_go_on && (best.is_some() || spent.len() < MAX_CHECKS && !is_rarely_late);
+        let mut reasons = known.clone();
+        if best.is_none() && spent.len() >= MAX_CHECKS {
+            reasons.retain(|sample| sample.length.is_none());
+        }
         let next = match next {
-            None if may_check_others => self.cheaper_than(best, &line, known.clone()),
+            None if may_go_on && (best.is_some() || !is_rarely_late) => {
+                self.cheaper_than(best, &line, reasons)
+            }
             next => next,
         };
         match next {
