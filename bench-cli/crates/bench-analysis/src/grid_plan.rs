@@ -67,6 +67,17 @@ impl GridPlan {
         Ok(runs)
     }
 
+    /// Returns the plan that asks for no more than the `rows`.
+    #[must_use]
+    pub fn limited_to(mut self, rows: &[RunRecord]) -> GridPlan {
+        self.runs.clear();
+        self.last_request = None;
+        for row in rows {
+            self.raise(&row.run, row.run.repetition);
+        }
+        self
+    }
+
     /// Counts the runs of a sweep that is unfinished.
     pub fn unfinished(&self, rows: &[RunRecord]) -> anyhow::Result<Option<RunCount>> {
         let missing = self.pending(rows)?.len();

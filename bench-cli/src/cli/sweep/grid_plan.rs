@@ -108,6 +108,10 @@ pub(super) fn update(
             folder = shrink::drop_timeouts(args, dropped, folder)?;
             remaining
         }
+        // The user has declined the default grid with `--answer-only`, and a list of timeouts does not ask for it either.
+        None if args.description.has_timeouts() && folder.runs()?.is_only_answer() => {
+            folder.folder().plan(&stored)?.limited_to(folder.rows()?)
+        }
         None => folder.folder().plan(&stored)?,
     };
     let command = grid_command(args, extended(&stored, spec)?, &folder)?;
