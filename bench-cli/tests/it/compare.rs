@@ -415,7 +415,7 @@ fn slow_sweeps_without_pairs_share_every_plot_but_pass_no_gate() {
     }
     let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
     let report = read("b/report.html");
-    let output = run("plot a b --max-latency 9s");
+    let output = run("plot a b --max-latency 15s");
     let said = stdout(&output);
     assert!(
         output.status.success() && !said.contains("too few runs"),

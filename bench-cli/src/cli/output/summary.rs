@@ -18,7 +18,7 @@ use bench_runner::{out, outln};
 
 use super::files::Written;
 use super::fit_notes::{self, InFolder};
-use super::{answer, as_argument, prose_width, width};
+use super::{answer, as_argument, invocation, prose_width, width};
 use crate::cli::flags::display::Extent;
 use crate::cli::flags::engine::can_confirm_under_maelstrom;
 use crate::cli::flags::limits;
@@ -146,6 +146,9 @@ impl<'c, 'a> Summary<'c, 'a> {
             }
         }
 
+        if invocation::has_gate() {
+            ending.leave_repetitions_to_gate();
+        }
         if matches!(self.layout, Layout::Results | Layout::Full)
             && let Some(command) = confirm_command(self.conclusions, &folder)
         {

@@ -110,9 +110,13 @@ fn a_row_and_its_result_use_the_same_word_for_runs_on_both_sides_of_a_limit() {
         &place,
         &format!("plot results/grid --max-median {limit_ms}ms -o fit.svg"),
     );
-    assert!(printed.contains("is too close to a limit"), "{printed}");
     assert!(
-        printed.lines().any(|row| row.ends_with("  too close")),
+        printed
+            .contains("undecided, because hub at 300 ms meets the limits in only some of its runs"),
+        "{printed}"
+    );
+    assert!(
+        printed.lines().any(|row| row.ends_with("  undecided")) && !printed.contains("too close"),
         "{printed}"
     );
 }

@@ -7,7 +7,6 @@ use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::challenge::WHOLE_RUN_SECONDS;
 use bench_runner::judge::has_healthy_network;
-use bench_runner::options::command_line::CommandLine;
 
 use super::{Checks, GatedSweep};
 use crate::Proof;
@@ -151,15 +150,12 @@ impl GatedSweep<'_> {
 
     /// Says that the runs are too short for their latencies, and names the command that makes whole ones.
     pub(super) fn doubt_length(&self, checks: &mut Checks) {
-        let whole_runs = CommandLine::new("sweep")
-            .with_path("--spec", &self.folder)
-            .with("--time-limit", WHOLE_RUN_SECONDS);
         checks.doubt(
             format!(
                 "the runs of {} are so short that their end may have cut off latencies above the limits",
                 self.name
             ),
-            self.runs.spec().map(|_| self.to_command(whole_runs)),
+            self.repeated_with(vec!["--time-limit".to_owned(), WHOLE_RUN_SECONDS.to_string()]),
         );
     }
 

@@ -469,7 +469,7 @@ impl<'a> GatedSweep<'a> {
         self.to_command(command::resume(self.spec, &self.folder))
     }
 
-    pub(super) fn to_command(&self, line: CommandLine) -> Command {
+    fn to_command(&self, line: CommandLine) -> Command {
         let changed = first_names(&self.today.changed_files, MAX_NAMED);
         let obstacle = (!changed.is_empty()).then(|| {
             format!(

@@ -10,7 +10,7 @@ use super::{Halt, RunBatch, Wave};
 use crate::Proof;
 use crate::check::{FRESH_RUNS, Room, Ruling, is_inconclusive, rule};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, LateValues};
+use crate::proof::{CLEAN_RUNS, CLEAR_MISS, CleanRuns, Delay, LateValues};
 use crate::runs::{Check, NodeVariant, Purpose, Searcher};
 
 pub(super) struct Checker<'a> {
@@ -130,14 +130,19 @@ impl<'a> Checker<'a> {
         let nearby_ms = shortest_ms..=ms + ms / 10;
         self.known.iter().any(|other| {
             let other_ms = other.batch_timeout_ms().unwrap_or(0);
-            let factor = (other_ms as f64 / ms as f64).max(1.0);
+            // A far miss at a longer timeout is a delay, which asks for clean runs instead.
+            let loads = if other_ms > ms {
+                other_ms as f64 / ms as f64..CLEAR_MISS
+            } else {
+                1.0..f64::INFINITY
+            };
             other_ms != ms
                 && nearby_ms.contains(&other_ms)
                 && other.run.differs_only_in_timeout(run)
                 && other.is_ok()
                 && !other.is_late()
                 && (self.limits.loads(&[other]).iter())
-                    .any(|(metric, load)| metric.is_latency() && *load >= factor)
+                    .any(|(metric, load)| metric.is_latency() && loads.contains(load))
         })
     }
 

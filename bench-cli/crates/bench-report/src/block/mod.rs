@@ -33,7 +33,7 @@ mod unpatched;
 
 use bench_analysis::Conclusions;
 use bench_analysis::conclusions::{
-    ChallengeOutcome, ChallengeResult, Doubt, Miss, SupportingRuns, TuningHint,
+    ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss, SupportingRuns, TuningHint,
 };
 use bench_analysis::runs::PartitionKind;
 use bench_data::record::RunRecord;
@@ -148,6 +148,15 @@ impl Ending {
         self.closing
             .retain(|part| !matches!(part, BlockPart::Step(Step::Resume(_))));
         self
+    }
+
+    /// Leaves out the commands that repeat the sweep for an undecided result, for a gate that prints its own.
+    pub fn leave_repetitions_to_gate(&mut self) {
+        for block in &mut self.blocks {
+            if block.verdict == Grade::Undecided.name() {
+                (block.parts).retain(|part| !matches!(part, BlockPart::Step(Step::Repeat(_))));
+            }
+        }
     }
 
     /// Says in the last block what an edit of the node has changed.

@@ -270,7 +270,7 @@ mod tests {
             .filter_map(|row| row.last())
             .map(String::as_str)
             .collect();
-        assert_eq!(last, ["passed ★", "too close", "missed: max"]);
+        assert_eq!(last, ["passed ★", "too close: max", "missed: max"]);
         let answer = &answers(&series, &limits, None)[0];
         assert_eq!(
             answer.findings.last().unwrap(),
