@@ -26,7 +26,8 @@
 //! |---|---|
 //! | `simtime` | runs an unmodified program under a simulated clock; the only unsafe code |
 //! | [`bench_harness`] | a run as Maelstrom conducts it: network, clients, nemesis, checkers; no I/O, no clock |
-//! | [`bench_runner`] | one run of real programs: processes, the event loop, stored runs, judgements, explanations |
+//! | [`bench_evidence`] | what a run was asked to do, and what it has shown: settings, stored runs, judgements, explanations |
+//! | [`bench_runner`] | one run of real programs: processes and the event loop |
 //! | [`bench_source`] | builds a user's node for each value of its constants, and computes the edits for a patch |
 //! | [`bench_test`] | tests one node: the loops of `test` and `soak` |
 //! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
@@ -94,7 +95,7 @@ pub mod sweep {
     pub use bench_analysis::{Fit, Series};
     pub use bench_data::record::{Quantile, RunRecord};
     pub use bench_data::spec::{Node, SweepSpec};
-    pub use bench_runner::options::engine::EngineKind;
+    pub use bench_evidence::options::engine::EngineKind;
     pub use bench_sweep::campaign::sweep::{Event, Observer, Options, SweepResult, run};
     pub use bench_sweep::engine::programs::Programs;
     pub use node::StrategyKind;

@@ -29,7 +29,7 @@ struct AboveBars;
 
 impl Write for AboveBars {
     fn write(&mut self, record: &[u8]) -> io::Result<usize> {
-        bench_runner::output::terminal::to_stderr(format_args!(
+        bench_evidence::output::terminal::to_stderr(format_args!(
             "{}",
             String::from_utf8_lossy(record)
         ));

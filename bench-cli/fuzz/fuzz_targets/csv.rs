@@ -3,11 +3,11 @@
 
 use std::path::Path;
 
-use bench_report::formats::terminal;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::columns;
 use bench_data::record::csv_file::parse;
 use bench_data::record::parameter_columns::ParameterColumns;
+use bench_report::formats::terminal;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

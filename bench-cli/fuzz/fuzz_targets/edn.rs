@@ -2,8 +2,8 @@
 //! agrees with the history reader.
 #![no_main]
 
-use bench_harness::settings::WorkloadKind;
 use bench_data::record::results;
+use bench_harness::settings::WorkloadKind;
 use libfuzzer_sys::fuzz_target;
 
 /// Compares `results::read`, which parses with `edn-rs`, with the history reader.

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use bench_harness::settings::{Availability, Concurrency, LatencyDistribution, Topology};
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::list;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::value::ParameterValue;
 use bench_data::spec::names::plain_name;
 use bench_data::spec::template::ArgsTemplate;
+use bench_evidence::options::durations::{DefaultUnit, parse_duration};
+use bench_evidence::options::list;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::value::ParameterValue;
+use bench_harness::settings::{Availability, Concurrency, LatencyDistribution, Topology};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -1,10 +1,10 @@
 //! A file of Maelstrom's net-journal: any bytes are refused, or are messages that can be analysed.
 #![no_main]
 
+use bench_evidence::page::SentMessages;
+use bench_evidence::routes;
+use bench_evidence::store::net_journal;
 use bench_harness::history::History;
-use bench_runner::page::SentMessages;
-use bench_runner::routes;
-use bench_runner::store::net_journal;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

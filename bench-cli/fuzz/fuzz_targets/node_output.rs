@@ -1,10 +1,10 @@
 //! What a node writes to stdout: any bytes are lines, and any line is a message or an error.
 #![no_main]
 
+use bench_evidence::wire::message::parse_line;
 use bench_harness::json::first_value;
 use bench_harness::payload::Payload as _;
 use bench_runner::process::lines::LineSplitter;
-use bench_runner::wire::message::parse_line;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

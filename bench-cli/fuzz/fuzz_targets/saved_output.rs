@@ -12,7 +12,8 @@ fuzz_target!(|text: &str| {
         .any(|word| text.contains(word));
     for run in saved_output::parse(text).unwrap_or_default() {
         drop(run.invocation.settings());
-        if let SavedContent::Results(metrics) | SavedContent::WithoutVerdict(metrics) = run.content {
+        if let SavedContent::Results(metrics) | SavedContent::WithoutVerdict(metrics) = run.content
+        {
             assert!(may_be_valid || metrics.validity != Validity::Valid);
         }
     }

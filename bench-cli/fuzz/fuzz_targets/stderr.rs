@@ -1,7 +1,7 @@
 //! What a node writes to stderr: any text has a last error report or none.
 #![no_main]
 
-use bench_runner::stack_trace::ErrorReport;
+use bench_evidence::stack_trace::ErrorReport;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

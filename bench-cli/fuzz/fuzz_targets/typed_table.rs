@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use bench_report::formats::terminal;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::{Quantile, typed};
+use bench_report::formats::terminal;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {
@@ -17,7 +17,13 @@ fuzz_target!(|text: &str| {
             assert!(both.is_none_or(|(median, max)| median <= max));
         }
         let runs = SweepRuns::from_rows(&table.records);
-        let conclusions = conclude(&runs, View { axis: table.axis.as_ref(), ..View::new(&[]) });
+        let conclusions = conclude(
+            &runs,
+            View {
+                axis: table.axis.as_ref(),
+                ..View::new(&[])
+            },
+        );
         drop(terminal::full::render(&conclusions, Path::new(""), 80));
     }
 });

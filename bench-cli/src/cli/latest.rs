@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use bench_runner::errln;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::usage::UsageError;
+use bench_evidence::errln;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::usage::UsageError;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::store::versions::Version;
 

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::usage::{PROGRAM, UsageError};
-use bench_runner::output::terminal;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::usage::{PROGRAM, UsageError};
+use bench_evidence::output::terminal;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 

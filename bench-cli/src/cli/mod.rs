@@ -38,8 +38,8 @@ mod usage;
 use std::io;
 use std::process::ExitCode;
 
-use bench_runner::errln;
-use bench_runner::output::terminal;
+use bench_evidence::errln;
+use bench_evidence::output::terminal;
 use bench_runner::process::guard::Guard;
 use bench_runner::process::{guard, init, traced};
 use bench_sweep::engine::programs;

@@ -4,7 +4,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bench_runner::{errln, signals};
+use bench_evidence::errln;
+use bench_runner::signals;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;

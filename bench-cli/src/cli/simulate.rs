@@ -8,18 +8,18 @@ use std::time::Duration;
 use anyhow::bail;
 use bench_data::record::StableLatencies;
 use bench_data::spec::parameter::strategy;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::durations::{DefaultUnit, parse_duration};
+use bench_evidence::options::size_limits::{ensure_size_can_run, ensure_strategy_can_run};
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::output::wrap;
+use bench_evidence::page::{FILE, Highlights, RunPage, SentMessages};
+use bench_evidence::store::space;
+use bench_evidence::{out, outln};
 use bench_harness::checker::Validity;
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, history, results};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::size_limits::{ensure_size_can_run, ensure_strategy_can_run};
-use bench_runner::options::usage::UsageError;
-use bench_runner::output::wrap;
-use bench_runner::page::{FILE, Highlights, RunPage, SentMessages};
-use bench_runner::store::space;
-use bench_runner::{out, outln};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::engine::in_process::{SimulatedRun, Storage};
@@ -172,7 +172,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
             [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())],
         )?;
         // Remove any explanation that an earlier, failed run left in the folder.
-        let explanation = out.join(bench_runner::explain::EXPLANATION_FILE);
+        let explanation = out.join(bench_evidence::explain::EXPLANATION_FILE);
         if let Err(error) = std::fs::remove_file(&explanation)
             && error.kind() != std::io::ErrorKind::NotFound
         {

@@ -8,12 +8,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_data::spec::file::SPEC_FILE;
-use bench_runner::challenge::Challenge;
-use bench_runner::errln;
-use bench_runner::error::RunError;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::challenge::Challenge;
+use bench_evidence::errln;
+use bench_evidence::error::RunError;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
 use bench_runner::program::{build_instead, is_executable, on_path};
 use bench_source::NeedsBuild;
 use bench_test::flags::refusal;

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use bench_data::spec::SweepSpec;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::Options;
 use node::StrategyKind;

@@ -4,14 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+use bench_evidence::page::{RunPage, SentMessages};
+use bench_evidence::store::net_journal::{self, JournalError};
+use bench_evidence::store::recorded::RecordedRun;
+use bench_evidence::{listing, routes};
 use bench_harness::address::Address;
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::network::Loss;
-use bench_runner::page::{RunPage, SentMessages};
-use bench_runner::store::net_journal::{self, JournalError};
-use bench_runner::store::recorded::RecordedRun;
-use bench_runner::{listing, routes};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 

@@ -8,12 +8,12 @@ use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::csv_file;
 use bench_data::spec::names::plain_name;
 use bench_data::spec::template::ArgsTemplate;
+use bench_evidence::options::durations::{DefaultUnit, parse_duration};
+use bench_evidence::options::list;
+use bench_evidence::options::value::ParameterValue;
 use bench_harness::edn;
 use bench_harness::settings::Settings;
 use bench_report::formats::terminal;
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::list;
-use bench_runner::options::value::ParameterValue;
 use proptest::prelude::*;
 use test_helpers::props;
 

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use bench_runner::routes::{self, Cost};
+use bench_evidence::routes::{self, Cost};
 
 use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};

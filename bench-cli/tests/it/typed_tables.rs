@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bench_data::record::typed::parse;
 use bench_data::record::{Quantile, RunRecord};
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 use proptest::prelude::*;
 
 /// The timeout, msgs/op, bytes/op, median and max of a run. Times are in ms.

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use bench_analysis::conclusions::best_timeouts::{BestTimeout, BestTimeouts, Support};
 use bench_analysis::runs::{Attempt, Purpose};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 use bench_sweep::store::Snapshot;
 
 use crate::common::scripts::write_shell_node;

@@ -74,7 +74,7 @@ fn slow_every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     if !has(Tool::Python) {
         return;
     }
-    let mut there: Vec<String> = bench_runner::listing::paths(&fixtures().join("nodes"))
+    let mut there: Vec<String> = bench_evidence::listing::paths(&fixtures().join("nodes"))
         .iter()
         .filter(|path| path.is_file())
         .map(|path| {
@@ -216,7 +216,7 @@ fn slow_the_cost_of_a_run_decides_how_many_run_in_parallel() {
 fn timing_busy_nodes_get_the_cores_that_they_use() {
     let [cheap, busy] = paces("--node-count 4 --time-limit 3s");
     assert!(
-        cheap.1 > 1 && busy.1 <= (bench_runner::parallel::cores().get() / 4).max(1),
+        cheap.1 > 1 && busy.1 <= (bench_evidence::parallel::cores().get() / 4).max(1),
         "{cheap:?} {busy:?}"
     );
 }

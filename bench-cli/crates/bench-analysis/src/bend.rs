@@ -6,7 +6,7 @@ use bench_data::record::Quantile;
 use bench_data::spec::FitRange;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::misses::Misses;
-use bench_runner::spacing::evenly_spaced;
+use bench_evidence::spacing::evenly_spaced;
 
 use crate::caveat::Caveat;
 use crate::curve::Curve;

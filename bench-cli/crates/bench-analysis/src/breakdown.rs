@@ -3,9 +3,9 @@
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Parameter;
 use bench_data::stats::median::Spread;
+use bench_evidence::routes::{self, MessageUses, Routes, RoutesResult};
 use bench_harness::plural::enumeration;
 use bench_harness::settings::{Faults, Settings};
-use bench_runner::routes::{self, MessageUses, Routes, RoutesResult};
 
 use crate::{Fit, Series};
 
@@ -309,7 +309,7 @@ mod tests {
 
     use bench_data::examples::example;
     use bench_data::record::Quantile;
-    use bench_runner::routes::{Cost, Slowest};
+    use bench_evidence::routes::{Cost, Slowest};
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
-use bench_runner::causes::{Explanation, RunProblems};
+use bench_evidence::causes::{Explanation, RunProblems};
 
 /// Returns the defect that explains most of why `record` does not meet these limits, if its messages prove one.
 pub fn cause_of_miss<'a>(limits: &Limits, record: &'a RunRecord) -> Option<&'a Explanation> {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
+use bench_evidence::judge::{Finding, few_operations};
+use bench_evidence::options::engine::{ClockKind, EngineKind};
 use bench_harness::plural::count;
-use bench_runner::judge::{Finding, few_operations};
-use bench_runner::options::engine::{ClockKind, EngineKind};
 
 use crate::series::Series;
 use crate::warning::{Subject, Warning};
@@ -149,7 +149,7 @@ mod tests {
             record.run = bench_data::spec::RunSpec::without_settings(Node::Program("table".into()));
         });
         let simulated = example(100, 1).with(|record| {
-            record.run.engine = bench_runner::options::engine::EngineKind::Simulated
+            record.run.engine = bench_evidence::options::engine::EngineKind::Simulated
         });
         assert_eq!(Warning::mixed_engines([&typed, &simulated]), None);
     }

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use bench_data::record::Quantile;
 use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::groups::{Group, Groups};
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 
 use crate::curve::Curve;
 use crate::fit::NEGLIGIBLE;
@@ -208,7 +208,7 @@ mod tests {
     use bench_data::examples::with_max;
     use bench_data::record::RunRecord;
     use bench_data::spec::{FitRange, Limits};
-    use bench_runner::challenge::RunLimits;
+    use bench_evidence::challenge::RunLimits;
 
     use crate::{View, conclude};
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bench_data::record::{Quantile, RunRecord};
 use bench_data::spec::{Parameter, RunSpec};
 use bench_data::stats::median::Spread;
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 
 use crate::Series;
 use crate::curve::Curve;

@@ -17,7 +17,7 @@ use bench_data::stats::distribution::f_tail;
 use bench_data::stats::groups::Group;
 use bench_data::stats::median::Spread;
 use bench_data::stats::regression::{Explained, NormalEquations};
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 use crate::series::Series;
 
@@ -468,7 +468,7 @@ fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests:
 #[cfg(test)]
 mod tests {
     use bench_data::examples::example;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
     use chacha20::ChaCha8Rng;
     use rand::{RngExt as _, SeedableRng as _};
 

@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use bench_data::record::RunRecord;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Grid, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 pub use self::change::{GridCommand, PlanChange};
 use crate::runs::RunCount;

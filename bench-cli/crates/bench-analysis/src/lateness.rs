@@ -10,8 +10,8 @@
 
 use bench_data::record::{Metric, RunRecord, max_operations};
 use bench_data::spec::{Limits, RunSpec};
-use bench_runner::options::durations::milliseconds;
-use bench_runner::runner::lateness::MAX_HOPS;
+use bench_evidence::measure::lateness::MAX_HOPS;
+use bench_evidence::options::durations::milliseconds;
 
 use crate::SweepRuns;
 
@@ -192,7 +192,7 @@ mod tests {
     use bench_data::examples::with_max;
     use bench_data::record::lateness::is_late;
     use bench_data::record::{Metric, Status};
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
     use crate::advice::{LimitVerdict, assess};

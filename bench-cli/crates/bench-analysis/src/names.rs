@@ -6,10 +6,10 @@ use std::time::Duration;
 use bench_data::record::{Quantile, RunRecord};
 use bench_data::spec::Parameter;
 use bench_data::spec::names::distinct;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::setting_table::{SettingDef, ValueKind};
+use bench_evidence::options::value::ParameterValue;
 use bench_harness::settings::Settings;
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::setting_table::{SettingDef, ValueKind};
-use bench_runner::options::value::ParameterValue;
 
 /// Compares the series, settings and parameters of two sweeps. For each one that differs, returns the
 /// formatted values of both sweeps.

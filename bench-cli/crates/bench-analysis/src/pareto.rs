@@ -18,8 +18,8 @@ use bench_data::spec::RunSpec;
 use bench_data::stats::distribution::t_quantile;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::median::Spread;
+use bench_evidence::options::engine::EngineKind;
 use bench_harness::settings::Settings;
-use bench_runner::options::engine::EngineKind;
 
 use crate::series::{Point, Series};
 

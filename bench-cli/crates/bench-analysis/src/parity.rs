@@ -5,7 +5,7 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Names;
 use bench_data::stats::median::Spread;
 use bench_data::stats::rank_interval::ratio_interval;
-use bench_runner::options::engine::ClockKind;
+use bench_evidence::options::engine::ClockKind;
 use node::StrategyKind;
 
 use crate::compare::{Pair, pairs};
@@ -151,7 +151,7 @@ mod tests {
 
     use bench_data::examples::{example, failed};
     use bench_data::record::{StableLatencies, Status};
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
 

@@ -2,8 +2,8 @@
 //! authors published and our own measurements of their nodes on one machine.
 
 use bench_data::spec::Limits;
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::engine::EngineKind;
 use serde::Deserialize;
 
 const CSV: &str = include_str!("../data/peers.csv");

@@ -8,7 +8,7 @@
 //! and also if the latency is 0 or unknown, or `--x` names another axis.
 
 use bench_data::spec::{FitRange, Parameter};
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 
 use crate::Series;
 

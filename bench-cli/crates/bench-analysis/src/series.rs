@@ -8,10 +8,10 @@ use bench_data::record::{Metric, Quantile, RunRecord};
 use bench_data::spec::names::{NO_BATCHING, TIMEOUT_NOT_FOUND, distinct};
 use bench_data::spec::{Limits, Names, Parameter};
 use bench_data::stats::median::Spread;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::value::{Number, ParameterValue};
 use bench_harness::settings::WorkloadKind;
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::value::{Number, ParameterValue};
 use node::StrategyKind;
 
 use crate::conditions;

@@ -9,8 +9,8 @@
 use bench_data::record::{RunRecord, deviation_of_operations};
 use bench_data::spec::RunSpec;
 use bench_data::stats::median::Spread;
-use bench_runner::judge::has_healthy_network;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::judge::has_healthy_network;
+use bench_evidence::options::value::ParameterValue;
 
 use crate::SweepRuns;
 

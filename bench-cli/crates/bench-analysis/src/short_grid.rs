@@ -1,7 +1,7 @@
 //! Recognises a grid that has too few of the timeouts which [`round_trips`](crate::round_trips) fits, and names those to add.
 
 use bench_data::record::Quantile;
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 
 use crate::curve::Curve;
 use crate::round_trips::{FIRST, LAST, MIN_TIMEOUTS, RoundTrip, correct_timeouts};

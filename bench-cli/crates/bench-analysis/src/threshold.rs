@@ -11,8 +11,8 @@ use std::str::FromStr;
 use bench_data::record::columns::{Cell, Column};
 use bench_data::record::{Metric, RunRecord, columns};
 use bench_data::stats::median::Spread;
+use bench_evidence::options::value::ParameterValue;
 use bench_harness::plural::count;
-use bench_runner::options::value::ParameterValue;
 
 use crate::Series;
 

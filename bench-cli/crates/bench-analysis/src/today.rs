@@ -1,6 +1,6 @@
 //! What a command knows of the user's code as it is now. No sweep stores this.
 
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 /// How the node differs from the one that a sweep has measured. The default is an unchanged node.
 #[derive(Clone, Debug, Default, PartialEq)]

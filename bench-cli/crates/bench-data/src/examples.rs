@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use bench_evidence::options::engine::EngineKind;
 use bench_harness::checker::Validity;
 use bench_harness::settings::{Faults, Settings};
-use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
 use crate::record::{Details, Load, Measured, Metrics, RunRecord, StableLatencies, Status};

@@ -1,12 +1,12 @@
 //! Message bodies as typed values, so that the simulation needs no JSON encoding.
 
+use bench_evidence::routes::Tracer;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::edn::Value as Edn;
 use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
 use bench_harness::json;
 use bench_harness::json::Object;
 use bench_harness::payload::{Call, Payload, WorkloadReply};
-use bench_runner::routes::Tracer;
 use node::{PeerMessage, Reply, Time, Value};
 use serde_json::{Value as Json, json};
 

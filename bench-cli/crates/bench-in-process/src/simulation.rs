@@ -4,6 +4,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_evidence::routes::{Routes, Tracer};
+use bench_evidence::store::journal::Journal;
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::history::{History, LogId};
 use bench_harness::network::Delivery;
@@ -14,8 +16,6 @@ use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::workload::topology::neighbours;
 use bench_harness::{checker, launch};
-use bench_runner::routes::{Routes, Tracer};
-use bench_runner::store::journal::Journal;
 use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
 
 use super::payload;

@@ -8,7 +8,7 @@ use bench_data::examples::with_nodes;
 use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits};
 use bench_data::stats::median::Spread;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 use node::StrategyKind;
 
 use crate::block::Block;

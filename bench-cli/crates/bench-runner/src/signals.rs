@@ -6,11 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
+use bench_evidence::error::RunError;
 use rustix::process::Signal;
 use signal_hook::flag;
 use signal_hook::iterator::Signals;
-
-use crate::error::RunError;
 
 /// Added to a signal's number to give the exit status of a process that the signal killed, as in shells.
 pub const SIGNAL_EXIT_BASE: i32 = 128;
@@ -129,7 +128,7 @@ pub fn clean_up_before_exit<T: 'static>(clean_up: fn() -> T) -> io::Result<()> {
     std::thread::spawn(move || {
         for signal in signals.forever() {
             if !HAS_OWN_HANDLER.load(Ordering::SeqCst) && !is_seen_by_holder(flags) {
-                crate::errln!("error: interrupted");
+                bench_evidence::errln!("error: interrupted");
                 let _held = clean_up();
                 std::process::exit(SIGNAL_EXIT_BASE + signal);
             }

@@ -8,7 +8,7 @@ use std::fs::{self, Metadata};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
+use bench_evidence::listing;
 
 use super::cache::within;
 use super::copy::link;

@@ -7,10 +7,10 @@ use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::ensure;
-use bench_runner::errln;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::output::terminal;
-use bench_runner::parallel::{cores, in_parallel};
+use bench_evidence::errln;
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::output::terminal;
+use bench_evidence::parallel::{cores, in_parallel};
 use bench_runner::signals;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 

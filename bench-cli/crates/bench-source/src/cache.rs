@@ -7,8 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
-use bench_runner::copies::{NOTES_FOLDER, location};
-use bench_runner::listing;
+use bench_evidence::copies::{NOTES_FOLDER, location};
+use bench_evidence::listing;
 
 use super::tree::stem;
 

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration};
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::durations::{DefaultUnit, milliseconds, parse_duration};
+use bench_evidence::options::value::ParameterValue;
 
 use super::tokens::{Kind, Language, split_suffix, tokens};
 use super::units::{Code, Program, Unit, is_among, words};

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::Context as _;
-use bench_runner::listing;
+use bench_evidence::listing;
 
 use super::borrowed::Borrower;
 use super::cache::within;

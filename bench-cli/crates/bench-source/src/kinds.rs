@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use bench_evidence::listing;
+use bench_runner::program;
 use bench_runner::program::is_native;
-use bench_runner::{listing, program};
 
 use super::tree::{self, parent};
 use super::units::is_among;

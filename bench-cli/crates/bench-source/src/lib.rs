@@ -51,11 +51,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, Once, OnceLock};
 
 use anyhow::Context as _;
-use bench_runner::options::source_flags::SourceFlags;
-use bench_runner::options::template::BATCH_TIMEOUT;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::{errln, signals};
+use bench_evidence::errln;
+use bench_evidence::listing::relative;
+use bench_evidence::options::source_flags::{Anchor, Recipe};
+use bench_evidence::options::template::BATCH_TIMEOUT;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value::ParameterValue;
+use bench_runner::signals;
 
 pub use self::cache::{checksum, clean_up};
 pub use self::commit::{Commit, TrackedFiles};
@@ -79,7 +81,7 @@ use self::tokens::Language;
 pub use self::tree::has_ignore_file_of_sweep;
 pub use self::trust::Trust;
 use self::vary::Varied;
-pub use self::vary::{Anchor, Vary};
+pub use self::vary::Vary;
 
 /// The values of a configuration's parameters, by name.
 pub type ParameterValues = [(String, ParameterValue)];
@@ -90,36 +92,6 @@ pub enum BuildProfile {
     Release,
     /// For finding bugs: with debug information and overflow checks.
     Debug,
-}
-
-/// What the user has said about the source.
-#[derive(Clone, Copy, Debug)]
-pub struct Recipe<'a> {
-    pub path: &'a Path,
-    pub command: Option<&'a str>,
-    /// The program that `command` writes.
-    pub bin: Option<&'a Path>,
-}
-
-impl Recipe<'_> {
-    /// Returns the flags that build the node, with a placeholder for the value of each parameter.
-    pub fn flags(&self, varied: &[Vary]) -> SourceFlags {
-        let mut values = Vec::new();
-        for Vary { parameter, .. } in varied {
-            let value = (parameter.clone(), format!("{{{parameter}}}"));
-            if !values.contains(&value) {
-                values.push(value);
-            }
-        }
-
-        SourceFlags {
-            path: self.path.to_owned(),
-            command: self.command.map(str::to_owned),
-            bin: self.bin.map(Path::to_owned),
-            vary: varied.iter().map(Vary::to_string).collect(),
-            values,
-        }
-    }
 }
 
 /// A node's source code, and the constants in it that are varied.
@@ -413,14 +385,6 @@ impl Source {
                 new,
             })
             .collect())
-    }
-}
-
-/// Returns the path from `base` to `path`, both of which are absolute.
-pub fn relative(path: &Path, base: &Path) -> PathBuf {
-    match pathdiff::diff_paths(path, base) {
-        Some(relative) if relative.as_os_str().is_empty() => PathBuf::from("."),
-        relative => relative.unwrap_or_else(|| path.to_owned()),
     }
 }
 

@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use bench_runner::{listing, program};
+use bench_evidence::listing;
+use bench_runner::program;
 
 use crate::references;
 use crate::tokens::{self, Kind, Language};

@@ -10,7 +10,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
-use bench_runner::errln;
+use bench_evidence::errln;
 
 use super::node_files::BUILD_COMMAND;
 use super::tokens::Language;

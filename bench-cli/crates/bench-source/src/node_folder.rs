@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use bench_runner::copies::COPY;
+use bench_evidence::copies::COPY;
 use bench_runner::program::is_in_runtime_cache;
 use memchr::memmem;
 

@@ -10,7 +10,7 @@ use std::time::SystemTime;
 
 use super::NodeFiles;
 use super::node_files;
-use bench_runner::{errln, listing};
+use bench_evidence::{errln, listing};
 
 use super::cache::{checksum, digest};
 use super::project::Project;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 
 use super::snapshot::Snapshot;
 use super::suggestion::TsConfig;

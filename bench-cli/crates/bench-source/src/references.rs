@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
+use bench_evidence::listing;
 
 use super::tokens::{self, Kind, Language};
 use super::tree;

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::listing;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
 
 use crate::project::{Choice, Project};
 use crate::purpose::Naming;

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
+use bench_evidence::listing;
 
 use super::snapshot::{Entry, MAX_FILE_BYTES, Snapshot};
 use super::tree::{self, parent};

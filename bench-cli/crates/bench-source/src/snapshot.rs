@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::ensure;
-use bench_runner::listing;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::listing;
+use bench_evidence::options::usage::UsageError;
 
 use super::references::{self, MANIFESTS, is_build_file};
 use super::tokens::{Language, searchable};

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 use super::cache::digest;
 use super::constant::{self, Constant};
@@ -15,6 +15,7 @@ use super::other_files::{Survey, digest_of_link, digest_of_live_file};
 use super::references::is_build_file;
 use super::tokens::Language;
 use super::tree::parent;
+use super::vary::Varied;
 use super::{Anchor, Edit, File, NodeFiles, NodeFolder, ParameterValues, Source, relative};
 
 /// The folders of other people's code. Scanning it for constants would take far longer than the rest of a command.
@@ -157,7 +158,9 @@ impl NodeFolder<'_> {
             {
                 values.push((
                     name.clone(),
-                    anchor.find_in(&code, &constants)?.constant.get(like)?,
+                    Varied::find_in(anchor, &code, &constants)?
+                        .constant
+                        .get(like)?,
                 ));
             }
         }
@@ -210,7 +213,7 @@ pub(crate) fn without_values(code: &[File], varied: &[Anchor]) -> Vec<Vec<u8>> {
     let constants = constant::scan(code);
     let varied = varied
         .iter()
-        .filter_map(|anchor| anchor.find_in(code, &constants));
+        .filter_map(|anchor| Varied::find_in(anchor, code, &constants));
     let edits: Vec<Edit> = varied
         .flat_map(|varied| neutral(&varied.constant))
         .collect();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use anyhow::ensure;
-use bench_runner::listing;
+use bench_evidence::listing;
 
 /// More files than any node has: the folder is probably a home directory.
 pub(crate) const MAX_FILES: usize = 20_000;
@@ -162,7 +162,7 @@ fn has_entry(folder: &Path, name: &str) -> bool {
 
 /// Returns whether `folder` has the `.gitignore` that a sweep writes, in whichever release.
 pub fn has_ignore_file_of_sweep(folder: &Path) -> bool {
-    bench_runner::text::read_lossy(&folder.join(".gitignore")).is_ok_and(|text| {
+    bench_evidence::text::read_lossy(&folder.join(".gitignore")).is_ok_and(|text| {
         text.lines()
             .next()
             .is_some_and(|heading| heading.ends_with(" of a sweep of bench-cli."))

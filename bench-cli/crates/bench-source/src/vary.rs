@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::{bail, ensure};
-use bench_runner::options::shell;
-use bench_runner::options::template::BATCH_TIMEOUT;
-use bench_runner::options::usage::UsageError;
-use serde::{Deserialize, Serialize};
+use bench_evidence::options::shell;
+use bench_evidence::options::source_flags::{Anchor, Recipe, SourceFlags};
+use bench_evidence::options::template::BATCH_TIMEOUT;
+use bench_evidence::options::usage::UsageError;
 
 use super::constant::{Constant, Form};
 use super::{File, ParameterValues, Source};
@@ -83,6 +83,25 @@ impl FromStr for Vary {
 }
 
 impl Vary {
+    /// Returns the flags that build the node of `recipe`, with a placeholder for the value of each parameter.
+    pub fn flags(recipe: Recipe<'_>, varied: &[Vary]) -> SourceFlags {
+        let mut values = Vec::new();
+        for Vary { parameter, .. } in varied {
+            let value = (parameter.clone(), format!("{{{parameter}}}"));
+            if !values.contains(&value) {
+                values.push(value);
+            }
+        }
+
+        SourceFlags {
+            path: recipe.path.to_owned(),
+            command: recipe.command.map(str::to_owned),
+            bin: recipe.bin.map(Path::to_owned),
+            vary: varied.iter().map(Vary::to_string).collect(),
+            values,
+        }
+    }
+
     /// Says that the parameter has no values.
     pub fn without_values(&self) -> String {
         let flag = if self.parameter == BATCH_TIMEOUT {
@@ -110,26 +129,6 @@ impl fmt::Display for Vary {
         }
         self.unit.iter().try_for_each(|unit| write!(f, ":{unit}"))
     }
-}
-
-/// A varied constant, as `sweep.toml` stores it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Anchor {
-    pub parameter: String,
-    /// Relative to the source's folder.
-    pub(crate) file: PathBuf,
-    /// The constant's line, with `{}` in its place.
-    pub(crate) code: String,
-    /// Which of how many equal lines in the file it is, if there are several.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    occurrence: Option<[usize; 2]>,
-    /// What the source has in its place, as a value of the parameter.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub value: Option<String>,
-    /// The unit, if the user has stated it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    unit: Option<String>,
 }
 
 /// A constant that takes the values of a parameter.
@@ -167,23 +166,23 @@ fn shape(code: &str) -> String {
         .replace("MILLISECONDS", "SECONDS")
 }
 
-impl Anchor {
-    /// Returns whether `folder` has the file of the constant.
-    pub fn has_file_in(&self, folder: &std::path::Path) -> bool {
-        folder.join(&self.file).is_file()
-    }
-
-    /// Finds the constant in `files`, whose paths are relative to the source's folder.
-    pub(crate) fn find_in(&self, files: &[File], constants: &[Constant]) -> Option<Varied> {
+impl Varied {
+    /// Finds the constant of `anchor` in `files`, whose paths are relative to the source's folder.
+    pub(crate) fn find_in(
+        anchor: &Anchor,
+        files: &[File],
+        constants: &[Constant],
+    ) -> Option<Varied> {
         let mut twins = constants.iter().filter(|constant| {
             let file = &files[constant.file];
-            file.path == self.file && shape(&file.code(constant, Some("{}"))) == shape(&self.code)
+            file.path == anchor.file
+                && shape(&file.code(constant, Some("{}"))) == shape(&anchor.code)
         });
-        let [number, _] = self.occurrence.unwrap_or([1, 1]);
+        let [number, _] = anchor.occurrence.unwrap_or([1, 1]);
         Some(Varied::new(
-            &self.parameter,
+            &anchor.parameter,
             twins.nth(number.checked_sub(1)?)?,
-            self.unit.as_deref(),
+            anchor.unit.as_deref(),
         ))
     }
 }

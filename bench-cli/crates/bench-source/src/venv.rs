@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
-use bench_runner::options::shell;
+use bench_evidence::listing;
+use bench_evidence::options::shell;
 
 use super::cache::within;
 use super::copy::relocated_among;

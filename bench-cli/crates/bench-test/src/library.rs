@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use bench_runner::errln;
-use bench_runner::options::command_line::Reader;
+use bench_evidence::errln;
+use bench_evidence::options::command_line::Reader;
 use bench_runner::runner::Reproducibility;
 use clap::Parser;
 

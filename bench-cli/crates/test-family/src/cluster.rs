@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bench_evidence::measure::budget::MessageCount;
+use bench_evidence::store::journal::Journal;
+use bench_evidence::wire::message::Body;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::history::History;
 use bench_harness::launch;
@@ -11,9 +14,6 @@ use bench_harness::network::counts::MessageCounts;
 use bench_harness::run::{Run, RunPhase};
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{Settings, node_names};
-use bench_runner::runner::budget::MessageCount;
-use bench_runner::store::journal::Journal;
-use bench_runner::wire::message::Body;
 use node::Time;
 
 use crate::design::Design;

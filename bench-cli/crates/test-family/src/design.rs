@@ -1,6 +1,6 @@
 //! The choices that make up a node.
 
-use bench_runner::causes::Defect;
+use bench_evidence::causes::Defect;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Design {

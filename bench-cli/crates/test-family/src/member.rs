@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use bench_evidence::causes::Defect;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::settings::Settings;
 use bench_harness::workload::topology::neighbours;
-use bench_runner::causes::Defect;
 use node::Time;
 use serde::{Deserialize, Serialize};
 

@@ -6,11 +6,11 @@ use bench_analysis::cause::cause_of_miss;
 use bench_analysis::{Series, Warning, lateness};
 use bench_data::record::{Metrics, Quantile, RunRecord, results};
 use bench_data::spec::{Limits, RunSpec};
+use bench_evidence::challenge::{Challenge, ChallengeVerdict, StageVerdict, WHOLE_RUN_SECONDS};
+use bench_evidence::errln;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::store::recorded::folder_of_run;
 use bench_harness::checker::Validity;
-use bench_runner::challenge::{Challenge, ChallengeVerdict, StageVerdict, WHOLE_RUN_SECONDS};
-use bench_runner::errln;
-use bench_runner::options::durations::milliseconds;
-use bench_runner::store::recorded::folder_of_run;
 use bench_sweep::campaign::import::StoredRun;
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 
@@ -26,7 +26,8 @@ impl Stored {
     /// Reads the run that `path` names. Returns `None` if it has no results.
     pub(super) fn read(path: &Path) -> Option<Stored> {
         // Only the history of a run's folder is that large. Any other file would be read whole, as saved output.
-        if !path.ends_with("history.edn") && bench_runner::text::beginning_if_large(path).is_some()
+        if !path.ends_with("history.edn")
+            && bench_evidence::text::beginning_if_large(path).is_some()
         {
             return None;
         }

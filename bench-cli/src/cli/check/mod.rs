@@ -9,22 +9,22 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bench_data::record::typed;
+use bench_evidence::challenge::Challenge;
+use bench_evidence::explain::early_end;
+use bench_evidence::judge::{
+    Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge,
+};
+use bench_evidence::output::terminal;
+use bench_evidence::page::{RunPage, SentMessages};
+use bench_evidence::routes::{self, Routes};
+use bench_evidence::store::net_journal;
+use bench_evidence::store::recorded::RecordedRun;
+use bench_evidence::{errln, explain, outln};
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::settings::{Availability, ConsistencyModels, Settings, WorkloadKind};
 use bench_harness::{checker, results, verdict};
-use bench_runner::challenge::Challenge;
-use bench_runner::explain::early_end;
-use bench_runner::judge::{
-    Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge,
-};
-use bench_runner::output::terminal;
-use bench_runner::page::{RunPage, SentMessages};
-use bench_runner::routes::{self, Routes};
-use bench_runner::store::net_journal;
-use bench_runner::store::recorded::RecordedRun;
-use bench_runner::{errln, explain, outln};
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use clap::Args;
 

@@ -10,10 +10,10 @@ use bench_analysis::gate::GatedSweep;
 use bench_analysis::{Series, SweepRuns, View, Warning, conclude, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Parameter};
+use bench_evidence::errln;
+use bench_evidence::options::command_line::Reader;
 use bench_report::sentences::standings::UnfinishedSweep;
 use bench_report::sentences::{failures, unfinished};
-use bench_runner::errln;
-use bench_runner::options::command_line::Reader;
 use bench_sweep::store::have_same_code_and_launch;
 
 use crate::cli::sweeps::Sweeps;
@@ -216,7 +216,7 @@ mod tests {
         );
         let size = (
             "max_batch".to_owned(),
-            bench_runner::options::value::ParameterValue::Duration(Default::default()),
+            bench_evidence::options::value::ParameterValue::Duration(Default::default()),
         );
         let delta = [run(25, 50).with(|record| record.run.parameters.push(size))];
         let said = nothing_to_compare([("a", &one), ("b", &delta)]);

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use bench_analysis::{View, conclude};
+use bench_evidence::output::wrap::wrapped;
+use bench_evidence::{errln, out, outln};
 use bench_report::block::Ending;
 use bench_report::plot;
 use bench_report::plot::{Choices, Selection, SelectionPlots};
 use bench_report::tables::comparison::Shown;
-use bench_runner::output::wrap::wrapped;
-use bench_runner::{errln, out, outln};
 use clap::{Args, ValueEnum};
 
 pub(super) use self::caveats::{caveats, warn_of_runs};

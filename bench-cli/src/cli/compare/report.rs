@@ -14,12 +14,12 @@ use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Gate, regression};
 use bench_data::record::Metric;
 use bench_data::spec::Names;
+use bench_evidence::{errln, out};
 use bench_report::plot::Selection;
 use bench_report::sentences::standings::{Overview, UnfinishedSweep};
 use bench_report::sentences::{bytes, change};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::Comparison;
-use bench_runner::{errln, out};
 use bench_sweep::store::gated_sweep;
 
 use super::caveats::{

@@ -2,11 +2,11 @@
 
 use bench_analysis::advice::Assessed;
 use bench_analysis::advice::describe::describe;
+use bench_evidence::outln;
+use bench_evidence::output::terminal;
+use bench_evidence::output::wrap::wrapped;
 use bench_report::formats::terminal::{self as text, comparison};
 use bench_report::sentences::standings::Overview;
-use bench_runner::outln;
-use bench_runner::output::terminal;
-use bench_runner::output::wrap::wrapped;
 
 use super::report::Report;
 use crate::cli::gate;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 use bench_runner::program::executable;
 use bench_source::linux::Needs;
 

@@ -6,14 +6,15 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use bench_data::spec::{Node, SweepSpec};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::shell;
-use bench_runner::options::source_flags::SourceFlags;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::shell;
+use bench_evidence::options::source_flags::Recipe;
+use bench_evidence::options::source_flags::SourceFlags;
 use bench_runner::process::orphans;
 use bench_runner::program::{is_executable, on_path};
 use bench_runner::system::IS_LINUX;
+use bench_source::Trust;
 use bench_source::linux::Needs;
-use bench_source::{Recipe, Trust};
 
 use self::linux_node::LinuxNode;
 use super::output::invocation;

@@ -4,8 +4,8 @@
 use std::fs;
 use std::path::Path;
 
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
 use glob::{MatchOptions, Pattern};
 
 const MANIFEST: &str = "Cargo.toml";

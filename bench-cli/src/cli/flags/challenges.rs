@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use bench_data::spec::Limits;
 use bench_data::spec::file::SpecFile;
-use bench_runner::challenge::Challenge;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::challenge::Challenge;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value_list::ValueList;
 
 /// Returns the sweep description with the settings and limits of a challenge, or of several with equal settings.
 pub(crate) fn description(challenges: &[&Challenge]) -> Result<SpecFile, UsageError> {
@@ -62,8 +62,8 @@ pub(crate) fn only(named: &[&'static Challenge]) -> Result<Option<&'static Chall
 
 #[cfg(test)]
 mod tests {
+    use bench_evidence::options::engine::EngineKind;
     use bench_harness::settings::Settings;
-    use bench_runner::options::engine::EngineKind;
 
     use super::*;
 

@@ -1,8 +1,8 @@
 //! The flags that control output: file formats, the horizontal axis, and verbosity.
 
 use bench_data::spec::{FitRange, Parameter, RunSpec};
+use bench_evidence::options::usage::UsageError;
 use bench_harness::results::Plots;
-use bench_runner::options::usage::UsageError;
 use clap::{Args, ValueEnum};
 
 /// How a sweep's results are written.

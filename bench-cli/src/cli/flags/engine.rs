@@ -6,12 +6,12 @@ use std::sync::OnceLock;
 
 use anyhow::{bail, ensure};
 use bench_data::spec::{Node, SweepSpec};
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::engine::{ClockKind, EngineKind};
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::output::terminal;
 use bench_harness::settings::Faults;
 use bench_report::sentences::heading::engine_name;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::options::usage::UsageError;
-use bench_runner::output::terminal;
 use bench_runner::runner::probe;
 use bench_sweep::campaign::sweep::{KeptNode, SimulationObstacle, ensure_runnable};
 use bench_sweep::engine::Backend;

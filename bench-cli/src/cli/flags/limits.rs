@@ -4,8 +4,8 @@ use bench_analysis::conclusions::default_limits_at;
 use bench_analysis::conditions::Conditions;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, SweepSpec};
+use bench_evidence::options::usage::setting_flags;
 use bench_harness::settings::Settings;
-use bench_runner::options::usage::setting_flags;
 use bench_test::flags::shared::OwnLimitArgs;
 use clap::Args;
 

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use bench_data::spec::file::{NodeTable, SpecFile};
 use bench_data::spec::{Node, SweepSpec};
+use bench_evidence::errln;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::{list, shell};
 use bench_harness::settings::Settings;
-use bench_runner::errln;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::{list, shell};
 use bench_test::flags::settings_args::SettingsArgs;
 
 /// Warns that `flag` has no effect. `why` is printed directly after the words "has no effect".

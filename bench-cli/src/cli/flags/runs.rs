@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bench_data::spec::SweepSpec;
-use bench_runner::errln;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::durations;
-use bench_runner::options::durations::DefaultUnit;
-use bench_runner::options::size_limits::{MAX_JOBS, count};
-use bench_runner::options::usage::UsageError;
+use bench_evidence::errln;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::durations;
+use bench_evidence::options::durations::DefaultUnit;
+use bench_evidence::options::size_limits::{MAX_JOBS, count};
+use bench_evidence::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Keep, KeptNode, Options};
 use bench_test::flags::settings_args::positive;
 use bench_test::flags::shared::VerbosityArgs;
@@ -139,7 +139,7 @@ pub(crate) fn named_folder(name: &str, source: Option<&Path>) -> Result<PathBuf,
 fn check_if_named_like_file(out: &Path) -> Result<(), UsageError> {
     static WARNED: Once = Once::new();
     let extension = out.extension().unwrap_or_default().to_ascii_lowercase();
-    let shown = bench_runner::options::shell::path(out);
+    let shown = bench_evidence::options::shell::path(out);
     match extension.to_str() {
         _ if out.exists() => {}
         Some("png" | "svg" | "pdf") => {

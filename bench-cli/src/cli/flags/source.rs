@@ -9,13 +9,14 @@ use bench_data::spec::description::{Build, Description, OtherTimer};
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_data::spec::{Parameter, SweepSpec};
+use bench_evidence::errln;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value_list::ValueList;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
-use bench_runner::{errln, signals};
+use bench_runner::signals;
 use bench_source::{
     BuildProfile, Effort, Found, RepeatedCrash, Repository, Source, TimeoutRole, TimerVariable,
     TrialSettings, Trust, Vary, WantedNode,
@@ -173,7 +174,7 @@ pub(crate) fn prepare(
         engine: Some(EngineKind::Simulated),
         ..file.clone()
     };
-    provisional.node.source = Some(recipe.flags(&source.varied()));
+    provisional.node.source = Some(Vary::flags(recipe, &source.varied()));
     let adds_timeout = mode.wants_timeout
         && !provisional.has_default_timeouts()
         && !file.parameters.contains_key(BATCH_TIMEOUT);
@@ -212,7 +213,7 @@ pub(crate) fn prepare(
         list_default_timeouts(file);
     }
     source.announce(&found);
-    file.node.source = Some(recipe.flags(&source.varied()));
+    file.node.source = Some(Vary::flags(recipe, &source.varied()));
     file.node
         .label
         .get_or_insert_with(|| source.name().to_owned());

@@ -3,9 +3,9 @@
 use anyhow::bail;
 use bench_data::spec::Parameter;
 use bench_data::spec::file::SpecFile;
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value_list::ValueList;
 use bench_source::{Source, Vary};
 
 /// A `--param` with one of our names.

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use bench_analysis::Conclusions;
 use bench_data::spec::RunSpec;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::shell;
+use bench_evidence::output::terminal;
 use bench_report::block::{BlockPart, Ending, Step};
 use bench_report::formats::terminal::block::{self, Style};
 use bench_report::sentences::answer::values;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::shell;
-use bench_runner::output::terminal;
 use bench_sweep::campaign::waves::{PatchState, patch_file};
 use bench_sweep::store::Snapshot;
 use console::Color;

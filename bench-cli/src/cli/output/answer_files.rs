@@ -7,8 +7,8 @@ use std::sync::Once;
 use bench_analysis::conclusions::ChallengeResult;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::spec::Limits;
+use bench_evidence::errln;
 use bench_report::formats::data;
-use bench_runner::errln;
 use bench_sweep::store::folder::replace_file;
 use bench_sweep::store::{Snapshot, read_today};
 

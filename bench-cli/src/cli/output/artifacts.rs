@@ -6,10 +6,10 @@ use std::{fs, io};
 
 use anyhow::{Context as _, bail};
 use bench_data::spec::file::SPEC_FILE;
+use bench_evidence::output::html;
+use bench_evidence::text;
 use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
-use bench_runner::output::html;
-use bench_runner::text;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::store::folder::files_in;
 use bench_sweep::store::is_hidden_from_git;

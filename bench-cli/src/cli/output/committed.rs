@@ -12,9 +12,9 @@ use bench_analysis::Conclusions;
 use bench_data::record::ALL_RUNS_FILE;
 use bench_data::spec::Limits;
 use bench_data::spec::file::SPEC_FILE;
+use bench_evidence::text;
 use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::{Picture, SweepReport};
-use bench_runner::text;
 use bench_source::TrackedFiles;
 use siphasher::sip::SipHasher13;
 

@@ -9,9 +9,9 @@ use bench_analysis::compare::answers::{
 use bench_analysis::compare::versions::GridChange;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::spec::{Limits, SweepSpec};
+use bench_evidence::options::command_line::{CommandLine, Reader};
 use bench_report::block::{BlockPart, Ending, Step};
 use bench_report::sentences::{answer, change};
-use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::version_switch::WantedRuns;
 use bench_sweep::store::versions::{Flaw, Member, VersionHistory};
 

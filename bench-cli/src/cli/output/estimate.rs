@@ -132,7 +132,7 @@ pub(super) fn time_left(
 #[cfg(test)]
 mod tests {
     use bench_data::examples::example;
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
 

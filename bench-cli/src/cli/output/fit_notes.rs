@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 use bench_analysis::Conclusions;
 use bench_data::spec::FitRange;
+use bench_evidence::errln;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::output::wrap::wrapped;
 use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
 use bench_report::plot::Selection;
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::slope_remark::{SlopeRemark, SweepFolders};
-use bench_runner::errln;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::output::wrap::wrapped;
 
 use super::{as_argument, invocation, prose_width, width};
 

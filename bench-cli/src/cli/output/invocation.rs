@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use bench_data::spec::{FitRange, Parameter, SweepSpec, command};
-use bench_runner::listing::free_folder_beside;
-use bench_runner::options::command_line::{self, CommandLine, User};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::usage::PROGRAM;
+use bench_evidence::listing::free_folder_beside;
+use bench_evidence::options::command_line::{self, CommandLine, User};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::usage::PROGRAM;
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::read_defaults;
 
@@ -203,7 +203,7 @@ fn restart(command: CommandLine, directory: &Path) -> CommandLine {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::options::command_line::Reader;
+    use bench_evidence::options::command_line::Reader;
 
     use super::*;
 

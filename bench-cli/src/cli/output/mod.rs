@@ -25,14 +25,14 @@ use bench_analysis::Today;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, SweepSpec};
+use bench_evidence::options::shell;
+use bench_evidence::output::terminal;
+use bench_evidence::{out, outln};
 use bench_harness::results::Plots;
 use bench_report::Sweep;
 use bench_report::block::Ending;
 use bench_report::formats::terminal::{WIDEST, failures};
 use bench_report::plot::Selection;
-use bench_runner::options::shell;
-use bench_runner::output::terminal;
-use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::store::{Snapshot, read_today};
 

@@ -5,10 +5,10 @@ use std::sync::OnceLock;
 use std::sync::mpsc::{self, Sender};
 
 use bench_data::spec::Limits;
+use bench_evidence::measure::early_count;
+use bench_evidence::measure::estimate::Estimate;
+use bench_evidence::{errln, listing};
 use bench_report::block::provisional::describe;
-use bench_runner::runner::early_count;
-use bench_runner::runner::estimate::Estimate;
-use bench_runner::{errln, listing};
 
 use super::status_area;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use bench_analysis::Conclusions;
 use bench_analysis::conclusions::TuningHint;
 use bench_data::spec::{Parameter, command};
+use bench_evidence::options::command_line::Reader;
 use bench_harness::plural::enumeration;
 use bench_report::block::{BlockPart, Step};
-use bench_runner::options::command_line::Reader;
 use bench_source::Source;
 
 use super::invocation;

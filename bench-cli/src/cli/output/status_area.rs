@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use bench_runner::output::{terminal, wrap};
+use bench_evidence::output::{terminal, wrap};
 use console::Term;
 use indicatif::{ProgressBar, ProgressStyle};
 

@@ -6,15 +6,15 @@ use bench_analysis::Conclusions;
 use bench_analysis::conclusions::Grade;
 use bench_analysis::conditions::Conditions;
 use bench_data::spec::Limits;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::output::wrap::wrapped;
+use bench_evidence::{out, outln};
 use bench_report::block::{BlockPart, Ending, MAX_BLOCKS, Step, grid};
 use bench_report::formats::terminal::full;
 use bench_report::formats::terminal::short::{self, SummaryContent};
 use bench_report::plot::{Selection, is_about_slopes};
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::{findings, heading};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::output::wrap::wrapped;
-use bench_runner::{out, outln};
 
 use super::files::Written;
 use super::fit_notes::{self, InFolder};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use bench_runner::errln;
-use bench_runner::output::terminal;
+use bench_evidence::errln;
+use bench_evidence::output::terminal;
 use indicatif::{ProgressBar, ProgressStyle};
 
 /// How many rows of progress may stay on the terminal.

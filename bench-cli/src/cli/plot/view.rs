@@ -1,12 +1,12 @@
 //! The flags that choose what a figure and its table show. They change no stored result and no gate.
 
 use bench_data::record::Metric;
+use bench_evidence::errln;
+use bench_evidence::options::usage::UsageError;
 use bench_report::plot::clipping::ViewRange;
 use bench_report::plot::page::{Height, Page, Width};
 use bench_report::plot::rename::Rename;
 use bench_report::plot::{Choices, MetricSelection};
-use bench_runner::errln;
-use bench_runner::options::usage::UsageError;
 use clap::Args;
 
 #[derive(Clone, Debug, Args)]

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use bench_evidence::listing::is_file_manager_metadata;
+use bench_evidence::page::FILE;
 use bench_report::formats::html::index;
-use bench_runner::listing::is_file_manager_metadata;
-use bench_runner::page::FILE;
 use percent_encoding::percent_decode_str;
 
 use super::results::is_result;

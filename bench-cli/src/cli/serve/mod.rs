@@ -17,9 +17,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::{outln, page};
 use bench_report::formats::html::{index, served};
-use bench_runner::options::usage::UsageError;
-use bench_runner::{outln, page};
 use clap::Args;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::shard::SHARDS_FOLDER;
-use bench_runner::listing;
+use bench_evidence::listing;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::store::ANSWER_FOLDER;
 use bench_sweep::store::folder::{CONFIRM_FOLDER, MAELSTROM_FILE, is_named_like_ours};

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_evidence::store::verdict::StoredVerdict;
+use bench_evidence::{listing, page};
 use bench_report::formats::html::index::{ListedTest, Tests, start_time};
-use bench_runner::store::verdict::StoredVerdict;
-use bench_runner::{listing, page};
 
 /// The most runs that are listed. The page reads them again every few seconds.
 const MAX_LISTED: usize = 100;

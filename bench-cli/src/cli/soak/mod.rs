@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 
 use bench_data::spec::parameter::strategy;
 use bench_data::stats::median::Spread;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::outln;
+use bench_evidence::output::sheet::Sheet;
 use bench_harness::plural::count;
 use bench_report::tables::cells;
-use bench_runner::options::command_line::Reader;
-use bench_runner::outln;
-use bench_runner::output::sheet::Sheet;
 use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_test::flags::search_args::SearchArgs;

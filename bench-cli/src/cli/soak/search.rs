@@ -5,17 +5,17 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::judge::Finding;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::{errln, out, outln};
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
-use bench_runner::config::TestConfig;
-use bench_runner::error::RunError;
-use bench_runner::judge::Finding;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::usage::UsageError;
 use bench_runner::program::Unrunnable;
 use bench_runner::runner::ExecutedRun;
-use bench_runner::{errln, out, outln};
 use bench_test::flags::search_args::SearchArgs;
 use bench_test::search::{
     Exploration, Explorer, FailedTrial, FirstFailure, RunGroup, SearchAnswer, SearchProgress,

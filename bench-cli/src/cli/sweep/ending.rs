@@ -7,11 +7,11 @@ use bench_analysis::gate::unmet;
 use bench_analysis::plan::NextSteps;
 use bench_analysis::runs::NodeVariant;
 use bench_analysis::{View, conclude};
+use bench_evidence::errln;
+use bench_evidence::error::RunError;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::usage::UsageError;
 use bench_harness::plural::{are, count};
-use bench_runner::errln;
-use bench_runner::error::RunError;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
 use bench_sweep::store::Snapshot;
 

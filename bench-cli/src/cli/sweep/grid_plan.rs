@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::{Grid, MAX_RUNS, Parameter, RunSpec, SweepSpec, command};
+use bench_evidence::errln;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::list::Choice;
 use bench_harness::plural::count;
-use bench_runner::errln;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::list::Choice;
 use bench_sweep::campaign::sweep::{self, Existing, Options};
 use bench_sweep::store::shrink::{
     DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,

@@ -2,10 +2,10 @@
 
 use anyhow::ensure;
 use bench_data::spec::{SweepSpec, command};
+use bench_evidence::errln;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::usage::UsageError;
 use bench_harness::plural::count;
-use bench_runner::errln;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::shrink::{

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use bench_data::spec::{Node, SweepSpec};
-use bench_runner::errln;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::errln;
+use bench_evidence::options::engine::EngineKind;
 use bench_source::Source;
 use bench_source::go_stamp::has_go_stamp;
 use bench_sweep::campaign::sweep::version_switch::{

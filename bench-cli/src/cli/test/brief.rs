@@ -1,13 +1,13 @@
 //! The brief output of `bench-cli test`, used on a terminal or with `--quiet`. It has the result,
 //! and only what the user needs for the next step.
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::output::{terminal, wrap};
+use bench_evidence::{out, outln};
 use bench_harness::plural::count;
-use bench_runner::config::TestConfig;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::output::{terminal, wrap};
 use bench_runner::runner::ExecutedRun;
-use bench_runner::{out, outln};
 use bench_test::suite::{RunReport, SuiteObserver, SuiteVerdict, TestCase, TestReport, TestSuite};
 use indicatif::ProgressBar;
 

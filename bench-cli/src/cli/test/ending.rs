@@ -2,12 +2,12 @@
 //!
 //! JSON, JUnit and `run.html` have [`RunReport::sentence`] instead, on whose words scripts rely.
 
+use bench_evidence::challenge::StageVerdict;
+use bench_evidence::judge::Cause;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::output::{terminal, wrap};
+use bench_evidence::{out, outln};
 use bench_report::formats::terminal::block::step_line;
-use bench_runner::challenge::StageVerdict;
-use bench_runner::judge::Cause;
-use bench_runner::options::command_line::Reader;
-use bench_runner::output::{terminal, wrap};
-use bench_runner::{out, outln};
 use bench_test::suite::{RunReport, SuiteVerdict};
 
 use super::text::page_line;

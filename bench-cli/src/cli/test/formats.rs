@@ -1,11 +1,11 @@
 //! Prints the results of `bench-cli test` as JSON lines or as a JUnit report.
 
-use bench_runner::config::TestConfig;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::usage::PROGRAM;
-use bench_runner::output::terminal;
+use bench_evidence::config::TestConfig;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::usage::PROGRAM;
+use bench_evidence::output::terminal;
+use bench_evidence::{errln, out};
 use bench_runner::runner::Reproducibility;
-use bench_runner::{errln, out};
 use bench_test::flags::test_args::EarlyExit;
 use bench_test::suite::roster::{ProgramObstacle, Roster};
 use bench_test::suite::{RunReport, SuiteObserver, SuiteVerdict, TestReport, TestSuite};

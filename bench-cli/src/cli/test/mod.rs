@@ -15,10 +15,10 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
 
-use bench_runner::options::node::NodeCommand;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::{errln, out};
 use bench_runner::process::orphans;
 use bench_runner::runner::probe;
-use bench_runner::{errln, out};
 use bench_test::flags::test_args::{EarlyExit, TestFormat, TestInvocation};
 use bench_test::suite::roster::Roster;
 

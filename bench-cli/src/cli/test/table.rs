@@ -1,9 +1,9 @@
 //! The table that ends a test of several challenges with `--source`.
 
-use bench_runner::challenge::StageVerdict;
-use bench_runner::output::sheet::Sheet;
-use bench_runner::output::terminal;
-use bench_runner::{out, outln};
+use bench_evidence::challenge::StageVerdict;
+use bench_evidence::output::sheet::Sheet;
+use bench_evidence::output::terminal;
+use bench_evidence::{out, outln};
 use bench_test::suite::roster::{ProgramObstacle, Roster, RosterEntry};
 use bench_test::suite::{RunReport, SuiteVerdict, TestReport};
 

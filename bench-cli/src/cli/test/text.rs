@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use bench_analysis::published;
 use bench_data::spec::Limits;
+use bench_evidence::challenge::StageVerdict;
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::page::SentMessages;
+use bench_evidence::{out, outln};
 use bench_harness::checker::Validity;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::formats::terminal::block::step_line;
 use bench_report::plot;
-use bench_runner::challenge::StageVerdict;
-use bench_runner::config::TestConfig;
-use bench_runner::error::RunError;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::page::SentMessages;
 use bench_runner::process::orphans;
 use bench_runner::runner::{ExecutedRun, TestResult};
-use bench_runner::{out, outln};
 use bench_test::suite::roster::Roster;
 use bench_test::suite::{RunReport, SuiteObserver, SuiteVerdict, TestCase, TestReport, TestSuite};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
@@ -259,7 +259,7 @@ fn print_results(report: &RunReport, result: &TestResult) {
 }
 
 pub(in crate::cli) fn as_paragraph(text: &str) -> String {
-    bench_runner::output::wrap::message(text, bench_runner::explain::width())
+    bench_evidence::output::wrap::message(text, bench_evidence::explain::width())
 }
 
 /// Draws the plots of a run whose files are kept. Returns a warning if that fails.

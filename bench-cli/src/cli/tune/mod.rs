@@ -12,12 +12,12 @@ use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{View, conclude};
 use bench_data::record::Metric;
 use bench_data::spec::SweepSpec;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::durations::DefaultUnit;
+use bench_evidence::options::engine::{ClockKind, EngineKind};
+use bench_evidence::options::size_limits::{MAX_RUNS, count};
+use bench_evidence::{errln, outln};
 use bench_report::block::{Ending, has_several_settings};
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::durations::DefaultUnit;
-use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::options::size_limits::{MAX_RUNS, count};
-use bench_runner::{errln, outln};
 use bench_sweep::campaign::sweep::{CSV_FILE, EarlyStopWatch, Existing};
 use bench_sweep::campaign::tune::{self, Searches};
 use bench_sweep::campaign::waves;
@@ -202,7 +202,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     if !args.force && directory.join(CSV_FILE).exists() && !directory.join("check-1").exists() {
-        let folder = bench_runner::options::shell::path(&directory);
+        let folder = bench_evidence::options::shell::path(&directory);
         errln!(
             "warning: tune adds its runs to those in {folder}; to keep a baseline as it is, use --spec {folder} and another --name"
         );

@@ -8,15 +8,15 @@ use bench_analysis::conclusions::near_limit;
 use bench_analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
 use bench_data::record::{ALL_RUNS_FILE, Metric, RunRecord};
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::list::Choice;
+use bench_evidence::output::wrap;
+use bench_evidence::{out, outln};
 use bench_harness::plural::count;
 use bench_report::block;
 use bench_report::sentences::next_steps::Described;
 use bench_report::sentences::{answer, findings};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::list::Choice;
-use bench_runner::output::wrap;
-use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, StoredSweep};
 use bench_sweep::campaign::tune::{
     Budget, Edge, ScenarioSearch, SearchEnd, TuneResult, TuneSpec, TunedConfiguration,

@@ -1,6 +1,6 @@
 //! Finds flags that clap accepts but that would not have the effect that the user expects.
 
-use bench_runner::options::secrets;
+use bench_evidence::options::secrets;
 use clap::{Arg, ArgAction, Command};
 
 /// Repeatable flags whose values are `NAME=…`. Only the last value of each name counts.

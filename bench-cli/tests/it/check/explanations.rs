@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use bench_evidence::explain;
+use bench_evidence::page::RunPage;
 use bench_harness::checker::Validity;
 use bench_harness::history;
 use bench_harness::settings::{Settings, WorkloadKind};
-use bench_runner::explain;
-use bench_runner::page::RunPage;
 
 use crate::common;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bench_evidence::options::setting_table::SettingDef;
 use bench_harness::edn::Value;
 use bench_harness::settings::Settings;
 use bench_harness::{edn, history, results};
-use bench_runner::options::setting_table::SettingDef;
 
 use crate::common;
 
@@ -17,8 +17,8 @@ const WORKLOADS: [&str; 2] = ["txn-list-append", "txn-rw-register"];
 const IMPLIED_TYPES: [&str; 2] = ["txn-list-append/late", "txn-list-append/uncommitted"];
 
 fn recorded() -> Vec<PathBuf> {
-    let runs =
-        WORKLOADS.map(|workload| bench_runner::listing::paths(&common::recorded().join(workload)));
+    let runs = WORKLOADS
+        .map(|workload| bench_evidence::listing::paths(&common::recorded().join(workload)));
     assert!(
         runs.iter().all(|runs| !runs.is_empty()),
         "a workload has no recorded runs"

@@ -11,9 +11,10 @@ use bench_data::record::Metric;
 use bench_data::spec::description::{Build, SourceTable};
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value_list::ValueList;
-use bench_source::{BuildProfile, Recipe, Source, Trust, WantedNode};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::source_flags::Recipe;
+use bench_evidence::options::value_list::ValueList;
+use bench_source::{BuildProfile, Source, Trust, Vary, WantedNode};
 use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
 };
@@ -107,7 +108,7 @@ impl Project {
         file.parameters
             .insert("batch_timeout".to_owned(), ValueList(timeouts));
         file.node.bin = Some(path.clone());
-        file.node.source = Some(recipe.flags(&source.varied()));
+        file.node.source = Some(Vary::flags(recipe, &source.varied()));
         let spec = file.resolve(EngineKind::Simulated, seed).unwrap();
         table.vary = source.anchors(&spec.first_run().unwrap().values());
         let node = KeptNode::new(

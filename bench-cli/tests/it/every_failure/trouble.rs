@@ -6,8 +6,8 @@ use std::path::Path;
 use bench_analysis::conclusions::SupportingRuns;
 use bench_analysis::{View, conclude};
 use bench_data::spec::RunSpec;
+use bench_evidence::options::engine::EngineKind;
 use bench_report::formats::terminal::short;
-use bench_runner::options::engine::EngineKind;
 use bench_sweep::store::Snapshot;
 
 use super::cluster::{Cluster, Mishap, Node};

@@ -6,8 +6,8 @@ use bench_analysis::plan::PlanningOptions;
 use bench_analysis::runs::NodeVariant as Variant;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
+use bench_evidence::causes::Defect;
 use bench_harness::settings::Faults;
-use bench_runner::causes::Defect;
 use test_family::{Bug, Design};
 
 use super::subject::{Size, Subject, Swept};

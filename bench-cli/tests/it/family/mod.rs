@@ -13,8 +13,8 @@ use std::sync::LazyLock;
 
 use bench_data::record::Metric;
 use bench_data::spec::Limits;
-use bench_runner::causes::Defect;
-use bench_runner::parallel::{cores, in_parallel};
+use bench_evidence::causes::Defect;
+use bench_evidence::parallel::{cores, in_parallel};
 use test_family::{BatchContent, Bug, Design, Replies, Sends};
 
 use self::checks::Examination;

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::plan::PlanningOptions;
 use bench_data::spec::{Limits, RunSpec};
+use bench_evidence::parallel::{cores, in_parallel};
 use bench_harness::settings::Faults;
-use bench_runner::parallel::{cores, in_parallel};
 use test_family::{Bug, Design, Sends};
 
 use super::sample;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bench_analysis::Line;
+use bench_evidence::options::durations::milliseconds;
 use bench_harness::settings::Settings;
-use bench_runner::options::durations::milliseconds;
 use bench_sweep::engine::stand_in;
 use test_family::{BatchContent, Design, Files, Peers, Replies, Sends, Timers};
 

@@ -8,7 +8,7 @@ use bench_analysis::compare::{CompareOptions, Difference, compare};
 use bench_analysis::{Advice, Series};
 use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
-use bench_runner::challenge::RunLimits;
+use bench_evidence::challenge::RunLimits;
 
 use crate::common::{self, bench, stderr};
 

@@ -4,7 +4,7 @@ use bench_analysis::advice::assess;
 use bench_analysis::{Advice, Series};
 use bench_data::record::{Metric, Quantile, RunRecord};
 use bench_data::spec::Limits;
-use bench_runner::challenge::RunLimits;
+use bench_evidence::challenge::RunLimits;
 
 const MIN_COVERAGE: f64 = 0.92;
 

@@ -8,7 +8,7 @@ use bench_analysis::{Fit, Line, Series};
 use bench_data::record::{Quantile, RunRecord};
 use bench_data::stats::groups::Groups;
 use bench_data::stats::median::Spread;
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 use chacha20::ChaCha8Rng;
 use rand::SeedableRng as _;
 use rand::seq::IndexedRandom as _;

@@ -45,11 +45,11 @@ fn an_imported_run_has_the_bytes_of_its_journal() {
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    let mut history = bench_runner::store::recorded::RecordedRun::read(&run, None)
+    let mut history = bench_evidence::store::recorded::RecordedRun::read(&run, None)
         .unwrap()
         .history;
-    let journal = bench_runner::store::net_journal::read(&run, &mut history).unwrap();
-    let size = |message: &bench_runner::store::journal::Message| {
+    let journal = bench_evidence::store::net_journal::read(&run, &mut history).unwrap();
+    let size = |message: &bench_evidence::store::journal::Message| {
         let body: serde_json::Value = serde_json::from_str(&message.body).unwrap();
         let (src, dest) = (format!("n{}", message.src.0), message.dest.to_string());
         serde_json::json!({"src": src, "dest": dest, "body": body})

@@ -209,7 +209,7 @@ fn slow_maelstrom_is_needed_only_for_a_run_that_is_missing() {
 
 #[test]
 fn runs_of_maelstrom_go_side_by_side_once_their_cost_is_known() {
-    if bench_runner::parallel::cores().get() == 1 {
+    if bench_evidence::parallel::cores().get() == 1 {
         return;
     }
     let place = Place::new();

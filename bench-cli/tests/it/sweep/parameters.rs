@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};

@@ -8,7 +8,7 @@ use bench_analysis::Series;
 use bench_data::record::columns::header;
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::record::typed;
-use bench_runner::options::setting_table::SettingDef;
+use bench_evidence::options::setting_table::SettingDef;
 
 use crate::common::{Place, built_node, stderr, stdout};
 

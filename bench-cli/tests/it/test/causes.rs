@@ -1,7 +1,7 @@
 //! Each row of the table of causes has a broken node that gets it, and an odd but correct one that does not.
 #![cfg(simulated)]
 
-use bench_runner::causes::{Causes, Defect};
+use bench_evidence::causes::{Causes, Defect};
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, stdout};

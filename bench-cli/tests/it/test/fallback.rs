@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_runner::options::engine::ClockKind;
+use bench_evidence::options::engine::ClockKind;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use bench_runner::options::command_line::Reader;
+use bench_evidence::options::command_line::Reader;
 use bench_sweep::store::Snapshot;
 
 use crate::common::scripts::write_python_node;

@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use bench_evidence::page::{Highlights, RunPage, SentMessages};
+use bench_evidence::store::journal::Journal;
+use bench_evidence::store::verdict::{StoredOutcome, StoredVerdict};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::page::{Highlights, RunPage, SentMessages};
-use bench_runner::store::journal::Journal;
-use bench_runner::store::verdict::{StoredOutcome, StoredVerdict};
 use node::Time;
 use serde_json::{Value as Json, json};
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use bench_runner::options::command_line::Reader;
+use bench_evidence::options::command_line::Reader;
 use bench_sweep::store::Snapshot;
 
 use crate::common::scripts::write_python_node;

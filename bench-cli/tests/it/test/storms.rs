@@ -4,8 +4,8 @@ use std::fs;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use bench_evidence::measure::budget;
 use bench_runner::process::orphans;
-use bench_runner::runner::budget;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, kill, stderr, stdout};

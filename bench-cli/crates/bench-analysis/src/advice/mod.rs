@@ -152,7 +152,7 @@ mod tests {
 
     use bench_data::examples::{example, with_max};
     use bench_data::record::{RunRecord, Status};
-    use bench_runner::challenge::RunLimits;
+    use bench_evidence::challenge::RunLimits;
 
     use super::next_sweep::between;
     use super::*;

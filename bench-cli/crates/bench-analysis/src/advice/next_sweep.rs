@@ -2,7 +2,7 @@
 
 use bench_data::record::Metric;
 use bench_data::spec::Limits;
-use bench_runner::spacing::round_down;
+use bench_evidence::spacing::round_down;
 
 use super::{Assessed, LimitVerdict};
 

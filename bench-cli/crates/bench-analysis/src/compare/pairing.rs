@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::distribution::fisher_exact;
 use bench_data::stats::groups::{Group, Groups};
-use bench_runner::options::engine::ClockKind;
+use bench_evidence::options::engine::ClockKind;
 
 use super::SIGNIFICANCE;
 use crate::series::Series;

@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_data::record::RunRecord;
 use bench_data::spec::names::plain_name;
 use bench_data::spec::{Limits, RunSpec};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::{
     Candidate, ChallengeOutcome, Conclusions, Decision, Doubt, Grade, Miss, Recommendation,

@@ -11,8 +11,8 @@ use bench_data::spec::names::Names;
 use bench_data::spec::names::distinct;
 use bench_data::spec::parameter::Parameter;
 use bench_data::spec::{Node, RunSpec};
+use bench_evidence::options::engine::EngineKind;
 use bench_harness::settings::Settings;
-use bench_runner::options::engine::EngineKind;
 
 use super::no_answer::{NoAnswer, Scope, lack_of_answer, scope};
 use super::{

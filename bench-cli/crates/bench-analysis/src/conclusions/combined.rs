@@ -158,9 +158,9 @@ mod tests {
     use bench_data::examples::{example, of_program, with_bytes, with_max, with_nodes};
     use bench_data::record::{Metric, RunRecord};
     use bench_data::spec::Limits;
+    use bench_evidence::challenge::RunLimits;
+    use bench_evidence::options::value::ParameterValue;
     use bench_harness::settings::Topology;
-    use bench_runner::challenge::RunLimits;
-    use bench_runner::options::value::ParameterValue;
 
     use super::*;
     use crate::conclusions::ranking::COSTS;

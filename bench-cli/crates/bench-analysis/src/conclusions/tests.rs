@@ -4,7 +4,7 @@ use std::time::Duration;
 use bench_data::examples::{example, with_max};
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::record::{Metric, Quantile, columns, csv_file};
-use bench_runner::challenge::RunLimits;
+use bench_evidence::challenge::RunLimits;
 use proptest::prelude::*;
 
 use super::*;

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use bench_data::record::{Metric, RunId, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::Evidence;
 use super::Grade;

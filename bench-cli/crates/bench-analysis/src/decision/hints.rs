@@ -2,8 +2,8 @@
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::median::Spread;
+use bench_evidence::measure::message_storm;
 use bench_harness::settings::Settings;
-use bench_runner::runner::message_storm;
 
 use super::{Candidate, Choice, Decision, MIN_GAIN, Remedy, remedy};
 use crate::advice::{Assessed, FEWEST_MESSAGES, LimitVerdict};

@@ -7,7 +7,7 @@ use super::Candidate;
 use crate::advice::{LimitVerdict, NextSweep, shorter_than};
 use crate::passing::ConfigurationVerdict;
 use crate::proof::{CLEAN_RUNS, Delay, LateValues};
-use bench_runner::spacing::round_down;
+use bench_evidence::spacing::round_down;
 
 /// Keeps `next` from asking for runs of its `series` that cannot pass. If `has_no_answer` and the shortest timeout was too
 /// slow in some runs, asks for shorter ones instead.

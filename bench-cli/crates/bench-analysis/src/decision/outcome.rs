@@ -2,7 +2,7 @@
 
 use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
-use bench_runner::causes::{Defect, Explanation};
+use bench_evidence::causes::{Defect, Explanation};
 
 use super::{Candidate, Decision, Grade, Obstacle, Recommendation};
 use super::{Choice, lacks_listed_timeouts};

@@ -2,9 +2,9 @@
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
+use bench_evidence::routes::Cost;
 use bench_harness::settings::Topology;
 use bench_harness::workload::topology::neighbours;
-use bench_runner::routes::Cost;
 
 use super::Candidate;
 
@@ -236,7 +236,7 @@ fn is_link(neighbours: &[Vec<usize>], from: &str, to: &str) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use bench_data::examples::example;
-    use bench_runner::routes::{MessageUses, Routes, Slowest};
+    use bench_evidence::routes::{MessageUses, Routes, Slowest};
 
     use super::*;
 

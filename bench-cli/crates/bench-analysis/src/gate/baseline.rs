@@ -7,8 +7,8 @@ use bench_data::record::RunId;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::names::first_names;
 use bench_data::spec::{Names, Parameter, RunSpec};
+use bench_evidence::options::setting_table::SettingDef;
 use bench_harness::plural::count;
-use bench_runner::options::setting_table::SettingDef;
 
 use super::sweep::Progress;
 use super::{Checks, GatedSweep, MAX_NAMED};

@@ -19,7 +19,7 @@ mod results;
 mod status;
 mod sweep;
 
-use bench_runner::options::command_line::CommandLine;
+use bench_evidence::options::command_line::CommandLine;
 
 pub use self::baseline::Required;
 pub use self::conditions::{Condition, conditions, unmet};

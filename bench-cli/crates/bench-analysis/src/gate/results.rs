@@ -3,10 +3,10 @@
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 use bench_data::stats::median::Spread;
+use bench_evidence::challenge::WHOLE_RUN_SECONDS;
+use bench_evidence::judge::has_healthy_network;
 use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::challenge::WHOLE_RUN_SECONDS;
-use bench_runner::judge::has_healthy_network;
 
 use super::{Checks, GatedSweep};
 use crate::Proof;

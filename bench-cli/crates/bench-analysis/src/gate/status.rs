@@ -1,7 +1,7 @@
 //! The one table that turns a command and its result into an exit status.
 
 use bench_data::record::RunRecord;
-use bench_runner::runner::budget::RunEnd;
+use bench_evidence::measure::budget::RunEnd;
 
 use super::{Gate, has_failed};
 use crate::Proof;

@@ -8,11 +8,11 @@ use bench_data::spec::description::Build;
 use bench_data::spec::names::first_names;
 use bench_data::spec::shard::{SHARDS_FOLDER, Shard};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec, command};
+use bench_evidence::listing::free_folder_beside;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::start_date::StartDate;
 use bench_harness::plural::{are, count};
-use bench_runner::listing::free_folder_beside;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::start_date::StartDate;
 
 use super::{Checks, Command, MAX_NAMED};
 use crate::Proof;

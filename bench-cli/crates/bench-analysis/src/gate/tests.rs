@@ -4,9 +4,9 @@ use std::time::Duration;
 use bench_data::examples::example;
 use bench_data::record::{RunRecord, Status};
 use bench_data::spec::{Limits, SweepSpec};
-use bench_runner::challenge::RunLimits;
-use bench_runner::options::command_line::Reader;
-use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_evidence::challenge::RunLimits;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::options::engine::{ClockKind, EngineKind};
 use node::StrategyKind;
 use proptest::prelude::*;
 

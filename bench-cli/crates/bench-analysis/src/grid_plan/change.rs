@@ -10,8 +10,8 @@ use bench_data::record::RunRecord;
 use bench_data::spec::compatibility::covering;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Grid, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::list::Choice;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::value_list::ValueList;
 
 use super::{GridPlan, has_run};
 

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 
 use bench_data::examples::example;
 use bench_data::record::Status;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::*;

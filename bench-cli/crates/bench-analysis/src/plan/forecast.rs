@@ -2,9 +2,9 @@
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, Parameter, SweepSpec};
+use bench_evidence::causes::Defect;
+use bench_evidence::measure::message_storm;
 use bench_harness::settings::Topology;
-use bench_runner::causes::Defect;
-use bench_runner::runner::message_storm;
 
 use super::line::{Aim, Line, Sample, rounded};
 use super::listed::missing_rows;

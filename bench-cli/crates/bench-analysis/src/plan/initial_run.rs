@@ -1,8 +1,8 @@
 //! The *initial run* measures the node as it is written, usually in a short run. Its result can make later runs needless.
 
 use bench_data::record::{Metric, RunRecord};
-use bench_runner::causes::Defect;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::causes::Defect;
+use bench_evidence::options::engine::EngineKind;
 
 use super::line::Sample;
 use super::search::Search;

@@ -6,11 +6,11 @@ use std::ops::RangeInclusive;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::ceiling::ceilings;
+use bench_evidence::causes::Defect;
+use bench_evidence::measure::estimate::latency_factor;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::engine::EngineKind;
 use bench_harness::settings::LatencyDistribution;
-use bench_runner::causes::Defect;
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::estimate::latency_factor;
 
 use crate::lateness::{self, MachineEffect, machine_effect};
 use crate::proof::distance::is_too_near;

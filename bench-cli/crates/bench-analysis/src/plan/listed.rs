@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::{RunSpec, SweepSpec};
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 use super::steps::Planner;
 use super::{Halt, RunBatch, SkipReason, SweepRequest};

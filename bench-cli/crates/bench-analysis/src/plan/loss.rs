@@ -1,7 +1,7 @@
 //! Whether a shorter timeout may bring in the values that a node loses.
 
 use bench_data::record::RunRecord;
-use bench_runner::causes::Defect;
+use bench_evidence::causes::Defect;
 
 use super::line::Sample;
 

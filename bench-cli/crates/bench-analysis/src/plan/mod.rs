@@ -65,7 +65,7 @@ use std::time::Duration;
 use bench_data::spec::defaults::are_default_timeouts;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 pub use self::forecast::TIMER;
 pub use self::line::{AIMED_LOAD, leave_room, room_for_maelstrom, timeout_step};

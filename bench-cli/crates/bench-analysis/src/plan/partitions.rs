@@ -1,7 +1,7 @@
 //! When the planner makes the runs that a [proof](crate::proof) needs.
 
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::steps::Planner;
 use super::{Halt, RunBatch, SweepRequest, Wave};

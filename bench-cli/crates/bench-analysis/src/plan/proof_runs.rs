@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_runner::causes::Defect;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::causes::Defect;
+use bench_evidence::options::engine::EngineKind;
 
 use crate::SweepRuns;
 use crate::check::FRESH_RUNS;

@@ -115,7 +115,7 @@ mod tests {
     use std::time::Duration;
 
     use bench_data::spec::SweepSpec;
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

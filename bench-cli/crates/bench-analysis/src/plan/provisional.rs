@@ -2,7 +2,7 @@
 
 use bench_data::record::Metric;
 use bench_data::spec::Limits;
-use bench_runner::runner::estimate::Estimate;
+use bench_evidence::measure::estimate::Estimate;
 
 use super::SweepRequest;
 use super::line::Sample;

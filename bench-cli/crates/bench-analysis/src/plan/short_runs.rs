@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use bench_data::record::max_operations;
 use bench_data::spec::{Limits, RunSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::budget;
+use bench_evidence::measure::budget;
+use bench_evidence::options::engine::EngineKind;
 
 use crate::runs::Length;
 

@@ -2,7 +2,7 @@
 
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;

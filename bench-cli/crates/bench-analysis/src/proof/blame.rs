@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use bench_data::record::attempts::RetryReason;
 use bench_data::record::{RunRecord, Status, Validity};
 use bench_data::spec::{Node, Parameter, RunSpec};
-use bench_runner::causes::Defect;
-use bench_runner::judge::has_healthy_network;
+use bench_evidence::causes::Defect;
+use bench_evidence::judge::has_healthy_network;
 
 use super::Failure;
 use super::Proof;

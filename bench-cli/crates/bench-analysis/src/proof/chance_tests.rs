@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bench_data::record::{RunRecord, Status};
 use bench_data::spec::RunSpec;
+use bench_evidence::causes::{Causes, Defect, Explanation};
 use bench_harness::settings::Settings;
-use bench_runner::causes::{Causes, Defect, Explanation};
 
 use super::Symptom;
 use crate::Proof;

@@ -14,7 +14,7 @@ use anyhow::Context as _;
 use bench_data::record::{Quantile, RunRecord};
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::Failure;
 use super::Proof;

@@ -7,7 +7,7 @@ use std::cmp::Ordering;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
-use bench_runner::judge::has_healthy_network;
+use bench_evidence::judge::has_healthy_network;
 
 use super::Failure;
 use super::Proof;

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use bench_data::record::{Quantile, RunRecord, Status};
 use bench_data::spec::RunSpec;
-use bench_runner::causes::Defect;
-use bench_runner::judge::has_healthy_network;
+use bench_evidence::causes::Defect;
+use bench_evidence::judge::has_healthy_network;
 
 use super::CLEAR_MISS;
 use super::Proof;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use bench_data::examples::of_program;
 use bench_data::record::Status;
 use bench_data::spec::{Node, SweepSpec};
-use bench_runner::causes::{Causes, Defect, Explanation};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::causes::{Causes, Defect, Explanation};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::value::ParameterValue;
 
 use super::*;
 use crate::Proof;

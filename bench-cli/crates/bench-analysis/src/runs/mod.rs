@@ -14,8 +14,8 @@ use bench_data::record::attempts::{Replaced, RetryReason};
 use bench_data::record::{RunRecord, Validity};
 use bench_data::spec::test_command::ReplayFlags;
 use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec};
+use bench_evidence::options::command_line::CommandLine;
 use bench_harness::settings::Topology;
-use bench_runner::options::command_line::CommandLine;
 
 pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
 pub use self::folders::patch_file;

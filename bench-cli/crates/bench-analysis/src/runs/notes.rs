@@ -8,8 +8,8 @@ use bench_data::record::RunId;
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::OtherTimer;
 use bench_data::spec::{FitRange, Limits, Parameter, SweepSpec};
-use bench_runner::options::value::ParameterValue;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
 use super::planning::{PlanningOptions, Searcher, SkipReason};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bench_data::record::RunRecord;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Limits, RunSpec};
-use bench_runner::runner::PLAN_FILE;
+use bench_evidence::store::PLAN_FILE;
 
 use super::{Attempt, NodeVariant, PartitionKind, Purpose, SweepRuns};
 

@@ -1,7 +1,7 @@
 //! Warns of a node whose latency does not depend on its batch timeout.
 
 use bench_data::spec::Node;
-use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_evidence::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::{Subject, Warning};
 use crate::Series;

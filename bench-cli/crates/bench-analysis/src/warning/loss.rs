@@ -3,8 +3,8 @@
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
 use bench_data::spec::names::{distinct, first_names};
+use bench_evidence::options::engine::EngineKind;
 use bench_harness::plural::count;
-use bench_runner::options::engine::EngineKind;
 
 use super::{Subject, Warning};
 use crate::Series;

@@ -2,7 +2,7 @@
 
 use bench_data::record::Quantile;
 use bench_data::spec::names::first_names;
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 
 use super::{Subject, Warning};
 use crate::curve::Curve;

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use bench_data::record::RunRecord;
+use bench_evidence::options::durations::milliseconds;
 use bench_harness::plural::{count, enumeration, were};
-use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
 use crate::{Series, lateness};

@@ -11,7 +11,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 use node::{StrategyKind, TreeGrid};
 
 use super::Cluster;

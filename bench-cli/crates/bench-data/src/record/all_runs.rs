@@ -5,10 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_runner::causes::Causes;
-use bench_runner::routes::RoutesResult;
-use bench_runner::runner::budget::MessageCount;
-use bench_runner::text;
+use bench_evidence::causes::Causes;
+use bench_evidence::measure::budget::MessageCount;
+use bench_evidence::routes::RoutesResult;
+use bench_evidence::text;
 
 use super::attempts::{self, RetryReason};
 use super::lines::Lines;

@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
+use bench_evidence::text;
 use bench_harness::named;
-use bench_runner::text;
 
 use super::lines::Lines;
 use super::parameter_columns::ParameterColumns;

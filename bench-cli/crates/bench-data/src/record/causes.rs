@@ -1,6 +1,6 @@
 //! `causes.csv`: the defects that the messages of a run prove. A run without any has no row.
 
-use bench_runner::causes::{Causes, Defect, Explanation};
+use bench_evidence::causes::{Causes, Defect, Explanation};
 
 use super::RunRecord;
 use super::cell::{self, Cell};

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::str::FromStr;
 use std::time::Duration;
 
-use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_evidence::options::engine::{ClockKind, EngineKind};
 use jiff::Timestamp;
 use serde::Serialize;
 

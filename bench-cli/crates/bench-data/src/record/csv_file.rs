@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
-use bench_runner::text;
+use bench_evidence::text;
 
 use super::lines::{Lines, is_torn_header};
 use super::parameter_columns::ParameterColumns;

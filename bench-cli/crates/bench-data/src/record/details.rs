@@ -5,9 +5,9 @@ use std::path::Path;
 use std::{fs, io};
 
 use anyhow::{Context as _, anyhow};
-use bench_runner::causes::Causes;
-use bench_runner::routes::RoutesResult;
-use bench_runner::runner::budget::MessageCount;
+use bench_evidence::causes::Causes;
+use bench_evidence::measure::budget::MessageCount;
+use bench_evidence::routes::RoutesResult;
 
 use super::parameter_columns::ParameterColumns;
 use super::side_table::{self, SideTable};

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::lateness;
+use bench_evidence::measure::lateness;
+use bench_evidence::options::engine::EngineKind;
 
 use super::{RunRecord, min_operations};
 use crate::spec::RunSpec;

@@ -1,7 +1,7 @@
 //! `tallies.csv`: the messages of short runs and of storms, and what they say about a whole run.
 
+use bench_evidence::measure::budget::MessageCount;
 use bench_harness::settings::Settings;
-use bench_runner::runner::budget::MessageCount;
 
 use super::side_table::SideRow;
 use super::{RunRecord, Status, cell};

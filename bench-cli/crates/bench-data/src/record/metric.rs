@@ -1,7 +1,7 @@
 //! The one table of metrics. Tables, fits, figures, `summary.csv`, `benchmark.json`, `--y` and `--fail-if` all use it.
 
+use bench_evidence::options::durations::milliseconds;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::options::durations::milliseconds;
 
 use super::columns::{self, Column};
 use super::{Quantile, RunRecord};

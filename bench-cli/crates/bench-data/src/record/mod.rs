@@ -39,6 +39,14 @@ use std::path::Path;
 use std::time::Duration;
 
 pub use all_runs::ALL_RUNS_FILE;
+use bench_evidence::causes::{Causes, Defect};
+use bench_evidence::judge::{
+    Cause, Circumstance, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
+};
+use bench_evidence::options::engine::{ClockKind, EngineKind};
+use bench_evidence::options::jit::DEFAULT_JIT;
+use bench_evidence::routes::{Routes, RoutesResult};
+use bench_evidence::store::abort::on_one_line;
 pub use bench_harness::checker::Validity;
 use bench_harness::checker::operation_latencies;
 use bench_harness::checker::set_full::Quantiles;
@@ -46,14 +54,6 @@ use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
 use bench_harness::settings::{Settings, WorkloadKind};
-use bench_runner::causes::{Causes, Defect};
-use bench_runner::judge::{
-    Cause, Circumstance, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
-};
-use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::options::jit::DEFAULT_JIT;
-use bench_runner::routes::{Routes, RoutesResult};
-use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
 pub use details::Details;
 pub use distribution::{Distribution, LATENCIES_FILE};

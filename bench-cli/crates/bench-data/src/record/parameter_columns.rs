@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 use super::cell::Cell;
 use super::{RunRecord, cell, localized};

@@ -9,13 +9,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
+use bench_evidence::text;
 use bench_harness::checker::set_full::SetFull;
 use bench_harness::edn::Value;
 use bench_harness::history::{History, Process};
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::text;
 
 use super::{StableLatencies, Validity, results_edn};
 

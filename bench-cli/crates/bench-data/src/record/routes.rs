@@ -1,6 +1,6 @@
 //! `routes.csv`: where the time and the messages of each run of `broadcast` went.
 
-use bench_runner::routes::{Cost, MessageUses, Routes, RoutesResult, Slowest};
+use bench_evidence::routes::{Cost, MessageUses, Routes, RoutesResult, Slowest};
 
 use super::RunRecord;
 use super::cell::{self, Cell};

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::Context as _;
+use bench_evidence::text;
 use bench_harness::plural::count;
-use bench_runner::text;
 
 use super::lines::{self, Lines};
 use super::parameter_columns::ParameterColumns;

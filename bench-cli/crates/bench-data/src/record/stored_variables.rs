@@ -4,9 +4,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bench_runner::options::source_flags::SourceFlags;
-use bench_runner::options::template::{ArgsTemplate, BATCH_TIMEOUT, EnvTemplate};
-use bench_runner::options::{secrets, shell};
+use bench_evidence::options::source_flags::SourceFlags;
+use bench_evidence::options::template::{ArgsTemplate, BATCH_TIMEOUT, EnvTemplate};
+use bench_evidence::options::{secrets, shell};
 use serde::{Deserialize, Serialize};
 
 use crate::spec::RunSpec;

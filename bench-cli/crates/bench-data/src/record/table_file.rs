@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, bail};
-use bench_runner::text;
+use bench_evidence::text;
 
 /// A CSV file that is open for appending.
 #[derive(Debug)]

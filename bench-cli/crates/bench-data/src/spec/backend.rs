@@ -1,6 +1,6 @@
 //! How a run is executed.
 
-use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_evidence::options::engine::{ClockKind, EngineKind};
 
 use crate::spec::Node;
 

@@ -1,6 +1,6 @@
 //! The dates on which the simulated clocks of a sweep's runs have started.
 
-use bench_runner::options::start_date::StartDate;
+use bench_evidence::options::start_date::StartDate;
 use jiff::Timestamp;
 
 /// What `sweep.toml` says about the dates of its runs.

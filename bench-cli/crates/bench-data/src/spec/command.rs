@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_evidence::options::command_line::CommandLine;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::node::Node;
+use bench_evidence::options::shell;
 use bench_harness::settings::Settings;
-use bench_runner::options::command_line::CommandLine;
-use bench_runner::options::list::Choice;
-use bench_runner::options::node::Node;
-use bench_runner::options::shell;
 
 use super::defaults::EARLIER_DEFAULT_TIMEOUTS;
 use super::limits::Limits;
@@ -243,8 +243,8 @@ fn name_in_results(folder: &Path) -> Option<&str> {
 mod tests {
     use std::time::Duration;
 
-    use bench_runner::options::command_line::Reader;
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::command_line::Reader;
+    use bench_evidence::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

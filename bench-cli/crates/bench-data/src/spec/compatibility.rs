@@ -1,7 +1,7 @@
 //! Whether two specs describe one sweep, and the spec that covers both.
 
-use bench_runner::options::list::Choice;
-use bench_runner::options::shell;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::shell;
 
 use super::{Parameter, SweepSpec};
 

@@ -10,10 +10,10 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::options::value_list::ValueList;
-use bench_source::{Anchor, Recipe};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::source_flags::{Anchor, Recipe};
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::options::value_list::ValueList;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use toml::Spanned;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration};
+use bench_evidence::options::durations::{DefaultUnit, milliseconds, parse_duration};
 use serde::Deserialize;
 
 /// The inclusive range on the horizontal axis within which lines are fitted. Durations are in milliseconds.

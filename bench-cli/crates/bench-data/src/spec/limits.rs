@@ -6,10 +6,10 @@ use std::str::FromStr;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use bench_evidence::challenge::{Challenge, ChallengeStage, EfficiencyLimits, RunLimits};
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::setting_table::SettingDef;
 use bench_harness::settings::Settings;
-use bench_runner::challenge::{Challenge, ChallengeStage, EfficiencyLimits, RunLimits};
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 

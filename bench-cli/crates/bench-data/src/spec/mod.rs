@@ -16,7 +16,7 @@
 //! | [`names`] | unique names for runs, series and directories |
 //! | [`command`] | a sweep as a command line |
 //!
-//! Settings, values and the syntax of lists are defined in [`bench_runner::options`].
+//! Settings, values and the syntax of lists are defined in [`bench_evidence::options`].
 
 pub use self::fit_range::FitRange;
 pub mod backend;
@@ -34,11 +34,11 @@ pub mod sample;
 mod seed;
 pub mod shard;
 pub mod sweep;
-pub use bench_runner::options::template;
+pub use bench_evidence::options::template;
 pub mod clock_dates;
 pub mod test_command;
 
-pub use bench_runner::options::node::Node;
+pub use bench_evidence::options::node::Node;
 pub use limits::Limits;
 pub use names::Names;
 pub use parameter::Parameter;
@@ -46,4 +46,4 @@ pub use run::RunSpec;
 pub use sweep::{Grid, SweepSpec};
 
 /// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-pub const MAX_RUNS: usize = bench_runner::options::size_limits::MAX_RUNS as usize;
+pub const MAX_RUNS: usize = bench_evidence::options::size_limits::MAX_RUNS as usize;

@@ -218,7 +218,7 @@ pub fn distinct<T: Ord + Clone>(values: impl IntoIterator<Item = T>) -> Vec<T> {
 mod tests {
     use std::time::Duration;
 
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

@@ -4,12 +4,12 @@ use std::hash::{Hash, Hasher};
 use std::mem::discriminant;
 
 use anyhow::{Context as _, Error, bail, ensure};
-use bench_runner::options::durations::{DefaultUnit, milliseconds};
-use bench_runner::options::list;
-use bench_runner::options::list::Choice;
-use bench_runner::options::setting_table::{SettingDef, ValueKind, spaced};
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::durations::{DefaultUnit, milliseconds};
+use bench_evidence::options::list;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::setting_table::{SettingDef, ValueKind, spaced};
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value::ParameterValue;
 use node::StrategyKind;
 
 use super::run::RunSpec;
@@ -316,7 +316,7 @@ impl Parameter {
     pub fn number(&self, run: &RunSpec) -> Option<f64> {
         match self.of(run)? {
             ParameterValue::Duration(duration) if self.unit(run) == "s" => {
-                Some(bench_runner::options::durations::seconds(duration))
+                Some(bench_evidence::options::durations::seconds(duration))
             }
             value => value.size(),
         }

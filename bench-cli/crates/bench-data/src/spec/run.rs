@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use bench_evidence::options::batcher::WITH_A_BATCHER;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::node::Node;
+use bench_evidence::options::shell;
+use bench_evidence::options::size_limits;
+use bench_evidence::options::source_flags::SourceFlags;
+use bench_evidence::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use bench_evidence::options::value::ParameterValue;
 use bench_harness::settings::Settings;
-use bench_runner::options::batcher::WITH_A_BATCHER;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::node::Node;
-use bench_runner::options::shell;
-use bench_runner::options::size_limits;
-use bench_runner::options::source_flags::SourceFlags;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use bench_runner::options::value::ParameterValue;
 use node::StrategyKind;
 
 use crate::spec::backend::Backend;

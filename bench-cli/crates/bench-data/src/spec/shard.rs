@@ -4,7 +4,7 @@ use std::fmt;
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
-use bench_runner::as_text;
+use bench_evidence::as_text;
 
 use super::run::RunSpec;
 use super::sweep::SweepSpec;
@@ -95,7 +95,7 @@ impl SweepSpec {
     pub fn shards(&self, count: u32) -> anyhow::Result<Vec<(Shard, Vec<RunSpec>)>> {
         anyhow::ensure!(
             count as usize <= super::MAX_RUNS,
-            bench_runner::options::usage::UsageError::new(format!(
+            bench_evidence::options::usage::UsageError::new(format!(
                 "--shard asks for {count} shards; give at most {}",
                 super::MAX_RUNS
             ))
@@ -120,7 +120,7 @@ mod tests {
     use std::collections::HashSet;
     use std::time::Duration;
 
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

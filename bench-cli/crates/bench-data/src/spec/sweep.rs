@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::node::Node;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::source_flags::SourceFlags;
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::options::value_list::ValueList;
 use bench_harness::plural::are;
 use bench_harness::settings::{Settings, WorkloadKind};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::list::Choice;
-use bench_runner::options::node::Node;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::source_flags::SourceFlags;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::limits::Limits;

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use bench_evidence::challenge::{Challenge, maelstrom_defaults};
+use bench_evidence::config::DATA_VARIABLE;
+use bench_evidence::options::command_line::CommandLine;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::node::Node;
+use bench_evidence::options::secrets;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::options::usage::{differing_flags, node_flags};
 use bench_harness::settings::{Nemesis, Settings};
-use bench_runner::challenge::{Challenge, maelstrom_defaults};
-use bench_runner::config::DATA_VARIABLE;
-use bench_runner::options::command_line::CommandLine;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::node::Node;
-use bench_runner::options::secrets;
-use bench_runner::options::start_date::StartDate;
-use bench_runner::options::usage::{differing_flags, node_flags};
 
 use super::parameter::BATCH_TIMEOUT;
 use super::{Limits, SweepSpec};
@@ -120,7 +120,7 @@ impl SweepSpec {
 mod tests {
     use std::time::Duration;
 
-    use bench_runner::options::command_line::Reader;
+    use bench_evidence::options::command_line::Reader;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use bench_analysis::cause::cause_of_miss;
 use bench_analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 use bench_data::spec::Limits;
-use bench_runner::causes::{Defect, Explanation};
+use bench_evidence::causes::{Defect, Explanation};
 
 use super::late;
 use crate::sentences::answer::values;

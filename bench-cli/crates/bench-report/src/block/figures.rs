@@ -2,8 +2,8 @@
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision};
 use bench_data::record::{Metric, RunRecord};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::output::sheet::Sheet;
 
 use super::{BlockPart, the_node};
 use crate::sentences::answer::values;

@@ -295,8 +295,8 @@ fn on_tree(forecast: &Conclusions<'_>) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
-    use bench_runner::options::template::BATCH_TIMEOUT;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::template::BATCH_TIMEOUT;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
 use bench_data::record::{Quantile, RunRecord};
-use bench_runner::causes::{Defect, Explanation};
+use bench_evidence::causes::{Defect, Explanation};
 
 use crate::sentences::answer::values;
 
@@ -83,7 +83,7 @@ mod tests {
     use bench_analysis::runs::Purpose;
     use bench_data::examples::with_bytes;
     use bench_data::record::Status;
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
 

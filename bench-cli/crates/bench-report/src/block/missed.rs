@@ -7,10 +7,10 @@ use bench_analysis::conclusions::{ChallengeOutcome, ChallengeResult, Decision, R
 use bench_analysis::crossing::Crossing;
 use bench_analysis::plan::SkipReason;
 use bench_data::record::{Metric, RunRecord};
+use bench_evidence::error::RunError;
+use bench_evidence::measure::budget::RunEnd;
+use bench_evidence::measure::early_count::FLOOD_MSGS_PER_OP;
 use bench_harness::plural::count;
-use bench_runner::error::RunError;
-use bench_runner::runner::budget::RunEnd;
-use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
 
 use super::figures::{table, table_of_runs};
 use super::{BlockPart, Step, cause, forecast, rejections, sentence, the_node};

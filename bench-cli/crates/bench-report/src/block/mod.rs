@@ -40,9 +40,9 @@ use bench_data::record::RunRecord;
 use bench_data::spec::Node;
 use bench_data::spec::limits::Limits;
 use bench_data::spec::names::first_names;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::output::sheet::Sheet;
 use bench_harness::plural::enumeration;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::sheet::Sheet;
 
 pub use self::designs::has_several_settings;
 pub use self::rejections::withdrawal;

@@ -3,9 +3,9 @@
 use bench_analysis::plan::provisional::Provisional;
 use bench_data::record::Metric;
 use bench_data::spec::Limits;
+use bench_evidence::measure::early_count::EarlyCount;
+use bench_evidence::measure::estimate::Estimate;
 use bench_harness::plural::enumeration;
-use bench_runner::runner::early_count::EarlyCount;
-use bench_runner::runner::estimate::Estimate;
 
 /// Returns one paragraph for each set of limits, or only one for a flood.
 pub fn describe(estimate: Estimate, limit_sets: &[Limits]) -> Vec<String> {

@@ -6,8 +6,8 @@ use bench_analysis::Conclusions;
 use bench_analysis::plan::UnfinishedStep;
 use bench_analysis::runs::Searcher;
 use bench_data::spec::{Limits, command};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::shell;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::shell;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {

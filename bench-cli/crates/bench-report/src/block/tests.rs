@@ -3,7 +3,7 @@ use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::examples::{with_bytes, with_max};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
-use bench_runner::options::engine::EngineKind::{self, Embedded, Maelstrom, Simulated};
+use bench_evidence::options::engine::EngineKind::{self, Embedded, Maelstrom, Simulated};
 
 /// Recommends for challenge 3e among configurations of a timeout, msgs/op and bytes/op, at 2000 operations.
 fn said(configurations: &[(u64, f64, f64)]) -> String {

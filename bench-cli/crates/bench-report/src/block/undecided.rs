@@ -4,8 +4,8 @@ use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision, Doubt, O
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::proof::CLEAN_RUNS;
 use bench_data::spec::Parameter;
+use bench_evidence::challenge::WHOLE_RUN_SECONDS;
 use bench_harness::plural::count;
-use bench_runner::challenge::WHOLE_RUN_SECONDS;
 
 use super::figures::{name, table, table_of_runs};
 use super::{BlockPart, Step, failed, forecast, missed, rejections, the_node};

@@ -7,7 +7,7 @@
 use std::convert::Infallible;
 use std::fmt::{self, Display, Write as _};
 
-use bench_runner::output::markup::escape;
+use bench_evidence::output::markup::escape;
 use plotters_backend::text_anchor::{HPos, VPos};
 use plotters_backend::{
     BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingBackend, DrawingErrorKind,

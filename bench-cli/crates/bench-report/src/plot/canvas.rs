@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::sync::LazyLock;
 
 use ab_glyph::{Font as _, FontRef};
-use bench_runner::output::markup::escape;
+use bench_evidence::output::markup::escape;
 use plotters::coord::{CoordTranslate, Shift};
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind};
 use plotters::element::{IntoDynElement as _, Text};

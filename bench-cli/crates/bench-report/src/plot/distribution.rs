@@ -7,7 +7,7 @@ use anyhow::ensure;
 use bench_analysis::Series;
 use bench_data::record::Distribution;
 use bench_data::stats::median::Spread;
-use bench_runner::spacing::evenly_spaced;
+use bench_evidence::spacing::evenly_spaced;
 
 use super::PlotInput;
 use super::axes::{self, Axes, Axis};

@@ -258,7 +258,7 @@ mod tests {
     use bench_analysis::Series;
     use bench_data::examples::{example, with_nodes};
     use bench_data::record::RunRecord;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

@@ -7,8 +7,8 @@ use bench_analysis::{Conclusions, Series};
 use bench_data::record::{Metric, Quantile};
 use bench_data::spec::Parameter;
 use bench_data::spec::names::plain_name;
-use bench_runner::options::usage::UsageError;
-use bench_runner::parallel::{cores, in_parallel};
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::parallel::{cores, in_parallel};
 
 use super::canvas::without_notes;
 use super::fitted::Lines;

@@ -7,7 +7,7 @@ use std::sync::{Arc, LazyLock};
 
 use anyhow::{Context as _, anyhow, ensure};
 use bench_data::spec::names::distinct;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 use krilla::Document;
 use krilla::geom::Size;
 use krilla::page::PageSettings;

@@ -376,7 +376,7 @@ mod tests {
     use bench_analysis::Conclusions;
     use bench_data::examples::{example, with_max};
     use bench_data::spec::FitRange;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

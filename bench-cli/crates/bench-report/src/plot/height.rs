@@ -2,7 +2,7 @@
 //! pixels too, a figure with fitted lines is laid out for that shape.
 
 use anyhow::{Context as _, bail};
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 
 use super::layout::MARGIN;
 use super::page::{Height, Page};

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use bench_analysis::{Series, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::names::first_names;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::output::wrap;
 use bench_harness::plural::{count, were};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::wrap;
 
 use super::canvas::{Canvas, Font, bold, regular, text_width};
 use super::fitted::Caption;

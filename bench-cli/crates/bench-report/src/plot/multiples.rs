@@ -75,7 +75,7 @@ fn prefix(name: &str, count: usize) -> Vec<&str> {
 mod tests {
     use bench_data::examples::example;
     use bench_data::record::RunRecord;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

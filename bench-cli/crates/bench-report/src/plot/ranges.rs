@@ -2,7 +2,7 @@
 
 use bench_analysis::Series;
 use bench_data::record::Metric;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 
 use super::page::Page;
 use super::{BYTES, FRONTIER, LATENCY_FIT, MESSAGES, SLOPES, TRADE_OFF, side_by_side};

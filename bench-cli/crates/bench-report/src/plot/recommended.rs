@@ -323,7 +323,7 @@ impl Recommended {
 mod tests {
     use bench_data::examples::{with_max, with_nodes};
     use bench_data::record::{Distribution, RunRecord};
-    use bench_runner::challenge::RunLimits;
+    use bench_evidence::challenge::RunLimits;
 
     use super::*;
     use crate::plot::{

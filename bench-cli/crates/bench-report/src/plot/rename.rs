@@ -5,7 +5,7 @@ use std::str::FromStr;
 use bench_analysis::Series;
 use bench_data::spec::RunSpec;
 use bench_data::spec::names::{distinct, first_names};
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 
 use super::heat_map::row_labels;
 use super::short_names;
@@ -363,7 +363,7 @@ mod tests {
     use bench_data::examples::{example, of_program, with_nodes};
     use bench_data::record::RunRecord;
     use bench_data::spec::Names;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

@@ -10,8 +10,8 @@ use bench_analysis::{Conclusions, Series};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
+use bench_evidence::options::usage::UsageError;
 use bench_harness::plural::count;
-use bench_runner::options::usage::UsageError;
 
 use super::Recommended;
 use super::metrics::MetricSelection;
@@ -537,7 +537,7 @@ mod tests {
     use bench_analysis::{SweepRuns, View, conclude};
     use bench_data::examples::{example, of_program, with_nodes};
     use bench_data::spec::Parameter;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
     use node::StrategyKind;
 
     use super::*;

@@ -299,7 +299,7 @@ fn limit_lines(limits: &[Limits], metrics: &[Metric]) -> Vec<LimitLine> {
 #[cfg(test)]
 mod tests {
     use bench_data::examples::example;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::super::{latency, messages};
     use super::*;

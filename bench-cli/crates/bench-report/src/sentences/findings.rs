@@ -7,8 +7,8 @@ use bench_analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, 
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::{Conclusions, Series};
 use bench_data::spec::Parameter;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::output::wrap::wrapped;
 
 use super::answer;
 use super::next_steps::{self, Described};
@@ -209,7 +209,7 @@ mod tests {
     use bench_data::examples::{with_max, with_nodes};
     use bench_data::record::RunRecord;
     use bench_data::spec::Limits;
-    use bench_runner::challenge::RunLimits;
+    use bench_evidence::challenge::RunLimits;
 
     use super::*;
     use crate::testing::answers;

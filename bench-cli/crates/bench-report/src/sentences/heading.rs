@@ -3,7 +3,7 @@
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
 use bench_data::spec::names::distinct;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 /// Names the nodes and the engines of `records`, as in `The bundled hub in simulated time`. Returns `None` if the engine is
 /// unknown, as that of a typed table is.
@@ -59,7 +59,7 @@ fn engine(record: &RunRecord) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use bench_data::examples::of_program;
-    use bench_runner::options::engine::ClockKind;
+    use bench_evidence::options::engine::ClockKind;
 
     use super::*;
 

@@ -13,7 +13,7 @@ use bench_analysis::{Conclusions, Series};
 use bench_data::record::RunRecord;
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec, command};
-use bench_runner::options::command_line::CommandLine;
+use bench_evidence::options::command_line::CommandLine;
 
 use super::fitted_lines::has_skipped_lines;
 

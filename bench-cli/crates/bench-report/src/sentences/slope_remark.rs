@@ -10,7 +10,7 @@ use bench_analysis::{Conclusions, Series};
 use bench_data::record::Quantile;
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Parameter};
-use bench_runner::options::command_line::Reader;
+use bench_evidence::options::command_line::Reader;
 
 use self::line_doubt::LineDoubt;
 use super::next_steps::{self, Described};

@@ -2,7 +2,7 @@
 
 use bench_analysis::conclusions::best_timeouts::{BestTimeout, BestTimeouts, Support};
 use bench_data::record::Metric;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use crate::plot::rename::{self, Rename};
 

@@ -3,8 +3,8 @@
 use bench_analysis::advice::BestConfiguration;
 use bench_analysis::conclusions::rerun::{Rerun, RerunOutcome};
 use bench_data::record::Metric;
+use bench_evidence::output::sheet::Sheet;
 use bench_harness::plural::count;
-use bench_runner::output::sheet::Sheet;
 
 use super::cells::spread;
 

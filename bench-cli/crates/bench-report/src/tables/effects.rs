@@ -2,7 +2,7 @@
 
 use bench_analysis::Conclusions;
 use bench_analysis::effects::Effects;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 /// The legend of the table of effects.
 pub(crate) const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \

@@ -3,7 +3,7 @@
 use bench_analysis::conclusions::Curve;
 use bench_analysis::{Conclusions, Fit, Series};
 use bench_data::record::Metric;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use super::cells::range;
 use crate::further::FurtherParameters;

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use bench_analysis::pareto::ParetoStanding;
 use bench_analysis::{Conclusions, pareto};
 use bench_data::record::Quantile;
+use bench_evidence::output::sheet::Sheet;
 use bench_harness::plural::are;
-use bench_runner::output::sheet::Sheet;
 
 use super::cells::{axis_title, spread};
 use super::{FRONT, Part};

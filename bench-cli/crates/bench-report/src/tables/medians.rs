@@ -10,7 +10,7 @@ use bench_data::model::MessageModel;
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::median::Spread;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use super::cells::axis_title;
 use crate::further::FurtherParameters;

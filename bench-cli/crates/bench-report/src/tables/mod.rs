@@ -12,7 +12,7 @@ pub(crate) mod ranking;
 
 use bench_analysis::{Conclusions, Series};
 use bench_data::spec::Limits;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use crate::sentences::{self, failures};
 

@@ -5,7 +5,7 @@ use bench_analysis::conclusions::ranking::{COSTS, RankedConfiguration, Ranking};
 use bench_analysis::series::in_place_of_timeout;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use super::medians;
 use crate::sentences::failures::brief_defect;

@@ -22,6 +22,14 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
+use bench_evidence::error::RunError;
+use bench_evidence::options::batcher;
+use bench_evidence::options::jit;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::secrets;
+use bench_evidence::output_tail::{KEPT_BYTES, LastLines, OutputTail};
+use bench_evidence::quote::without_colours;
+use bench_evidence::wire::protocol_error::ProtocolError;
 use node::Time;
 use rustix::event::PollFd;
 use rustix::process::Signal;
@@ -31,16 +39,9 @@ use self::lines::LineSplitter;
 use self::node_log::{LogWrite, NodeLog};
 use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
-use crate::error::RunError;
-use crate::options::batcher;
-use crate::options::jit;
-use crate::options::node::NodeCommand;
-use crate::options::secrets;
-use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
+use crate::failure::{launch_error, simulation_error};
 use crate::program::directory::WorkingDirectory;
 use crate::program::{self, Unrunnable};
-use crate::quote::without_colours;
-use crate::wire::protocol_error::ProtocolError;
 
 /// The maximum length of a message line, in bytes. It is enough for a reply that lists ten million values.
 pub(crate) const MAX_LINE_BYTES: usize = 128 << 20;
@@ -190,11 +191,8 @@ impl NodeProcess {
             simtime::SimulationError::NotSimulated(_) => Err(error),
         });
         let execution = execution.map_err(|error| match error {
-            simtime::SimulationError::Start(error) => RunError::Launch {
-                bin: bin.to_owned(),
-                error,
-            },
-            simtime::SimulationError::NotSimulated(_) => RunError::of_node(name, error),
+            simtime::SimulationError::Start(error) => launch_error(bin, error),
+            simtime::SimulationError::NotSimulated(_) => simulation_error(name, error),
         })?;
         let (stdout, stderr) = Default::default();
         Ok(NodeProcess {

@@ -5,7 +5,7 @@ use std::io;
 use std::io::{BufWriter, Write as _};
 use std::path::PathBuf;
 
-use crate::error::with_path;
+use bench_evidence::error::with_path;
 
 /// The maximum size of a node's log, in bytes. The beginning is kept, since it shows how a failure started.
 pub(crate) const MAX_LOG_BYTES: u64 = 64 << 20;

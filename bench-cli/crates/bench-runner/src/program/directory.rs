@@ -5,11 +5,13 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-use super::folder::{TemporaryFolder, WORKING_PREFIX};
-use super::{executable, head, working_directory};
-use crate::error::RunError;
-use crate::optional_file;
-use crate::options::node::NodeCommand;
+use bench_evidence::error::RunError;
+use bench_evidence::missing_file::{WORKING_PREFIX, working_directory};
+use bench_evidence::optional_file;
+use bench_evidence::options::node::NodeCommand;
+
+use super::folder::TemporaryFolder;
+use super::{executable, head};
 
 /// A new, empty folder in the temporary directory, which is removed when this value is dropped. Under Maelstrom,
 /// nodes run in the temporary directory itself, and meet the files of earlier runs there.
@@ -153,50 +155,6 @@ pub(super) fn has_relative_path(node: &NodeCommand, folder: &Path) -> bool {
         .any(|line| has_path(line.trim_start_matches(". ")))
 }
 
-/// Returns advice if `stderr` reports a missing file that a node would have found in `shared`, the temporary
-/// directory.
-pub(crate) fn missing_file_hint(stderr: &str, shared: &Path) -> Option<String> {
-    let in_shared = |name: &str| {
-        let mut parts = Path::new(name).components();
-        if Path::new(name).is_absolute() {
-            parts.find(|part| {
-                part.as_os_str()
-                    .to_string_lossy()
-                    .starts_with(WORKING_PREFIX)
-            })?;
-        }
-        let parts: Vec<Component<'_>> = parts.filter(|part| *part != Component::CurDir).collect();
-        matches!(parts.first()?, Component::Normal(_))
-            .then(|| shared.join(PathBuf::from_iter(parts)))
-    };
-    let path = stderr
-        .lines()
-        .filter_map(missing_file)
-        .filter_map(in_shared)
-        .find(|path| path.exists())?;
-    Some(format!(
-        "{} exists, but each run has a new, empty working directory and TMPDIR, unlike under Maelstrom. Open the \
-         file by its absolute path.",
-        path.display()
-    ))
-}
-
-/// Returns the file that a line reports as missing. Runtimes name it after the error, in quotes or after a dash, or
-/// else just before the error.
-fn missing_file(line: &str) -> Option<&str> {
-    const QUOTES: [char; 2] = ['\'', '"'];
-    let (before, after) = line.split_at(line.to_ascii_lowercase().find("no such file")?);
-    let before = before
-        .trim_end_matches("[Errno 2] ")
-        .trim_end_matches([' ', ':', '(']);
-    after
-        .split(QUOTES)
-        .nth(1)
-        .or_else(|| after.split_once(" - ")?.1.split(' ').next())
-        .or_else(|| before.strip_suffix(QUOTES)?.rsplit(QUOTES).next())
-        .or_else(|| before.rsplit(' ').next())
-}
-
 /// Returns the text of `bin`, if a shell runs it.
 fn shell_script(bin: &Path) -> Option<String> {
     let head = head(bin).filter(|head| executable::platform(head).is_none())?;
@@ -265,49 +223,14 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_file_gets_a_hint_only_if_it_is_in_the_temporary_directory() {
-        let folder = tempfile::tempdir().expect("a folder");
-        for name in ["id", "node", "file"] {
-            fs::write(folder.path().join(name), "").expect("a file");
-        }
-        for line in [
-            "FileNotFoundError: [Errno 2] No such file or directory: 'NAME'",
-            "python3: can't open file '/tmp/bench-cli-0000002a/NAME': [Errno 2] No such file or directory",
-            "panic: open ./NAME: no such file or directory",
-            "Error: ENOENT: no such file or directory, open 'NAME'",
-            "Exception in thread \"main\" java.io.FileNotFoundException: NAME (No such file or directory)",
-            "node:1:in 'IO.read': No such file or directory @ rb_sysopen - NAME (Errno::ENOENT)",
-            "node: NAME: No such file or directory",
-        ] {
-            let hint = |name| missing_file_hint(&line.replace("NAME", name), folder.path());
-            let path = folder.path().join("id");
-            assert!(
-                hint("id").is_some_and(|hint| hint.starts_with(&*path.to_string_lossy())),
-                "{line}"
-            );
-            assert_eq!(hint("other"), None, "{line}");
-        }
-        for line in [
-            "open /etc/id: no such file",
-            "open id: permission denied",
-            "no such file",
-            "'.': No such file",
-        ] {
-            assert_eq!(missing_file_hint(line, folder.path()), None, "{line}");
-        }
-    }
-
-    #[test]
     fn a_node_is_not_blamed_for_a_missing_directory() {
         let node = NodeCommand {
             bin: "/bin/sh".into(),
             ..NodeCommand::default()
         };
         let directory = WorkingDirectory::new(&node, 1);
-        let failed_launch = || RunError::Launch {
-            bin: node.bin.clone(),
-            error: io::ErrorKind::NotFound.into(),
-        };
+        let failed_launch =
+            || crate::failure::launch_error(&node.bin, io::ErrorKind::NotFound.into());
         assert!(!directory.blame_if_missing(failed_launch()).is_runners());
 
         fs::remove_dir(directory.path()).unwrap();

@@ -10,12 +10,10 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use bench_evidence::missing_file::WORKING_PREFIX;
+use bench_evidence::optional_file;
 use rustix::fs::statvfs;
 
-use crate::optional_file;
-
-/// The start of the name of the nodes' working directory.
-pub(super) const WORKING_PREFIX: &str = "bench-cli-";
 const SCRATCH_PREFIX: &str = "bench-tmp-";
 const LOCK_EXTENSION: &str = "lock";
 const MEMORY: &str = "/dev/shm";

@@ -15,11 +15,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
+use bench_evidence::missing_file::working_directory;
+use bench_evidence::optional_file;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::shell;
 use rustix::io::Errno;
-
-use crate::optional_file;
-use crate::options::node::NodeCommand;
-use crate::options::shell;
 
 /// The number of bytes read from the start of a program to detect its format.
 const HEAD_BYTES: u64 = 256;
@@ -52,11 +52,6 @@ const COMPILED: [(&str, &str, &str); 9] = [
         "javac {}; then name a script that begins with #!/bin/sh and ends with exec java -cp FOLDER CLASS",
     ),
 ];
-
-/// Returns the temporary directory, in which Maelstrom runs nodes. Here they get a new folder in it for each run.
-pub(crate) fn working_directory() -> PathBuf {
-    std::env::temp_dir()
-}
 
 /// Returns whether the node's command relies on files in [`working_directory`], so that it gets no new folder.
 pub fn runs_in_temporary_directory(node: &NodeCommand) -> bool {

@@ -2,9 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use bench_evidence::options::engine::ClockKind;
 use node::Time;
-
-use crate::options::engine::ClockKind;
 
 /// The clock of a run.
 #[derive(Clone, Copy, Debug)]

@@ -1,10 +1,12 @@
-//! Options of a run that are not in its [`TestConfig`](crate::config::TestConfig): a plan to follow, and the
+//! Options of a run that are not in its [`TestConfig`](bench_evidence::config::TestConfig): a plan to follow, and the
 //! collection of line coverage.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_evidence::page::HeldThread;
+use bench_evidence::store::journal::Journal;
 use bench_harness::address::NodeId;
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
@@ -13,10 +15,6 @@ use bench_harness::schedule::{FiredFault, Plan, PlanOption};
 use simtime::{Coverage, StallEvent};
 
 use super::driver::EarlyEnd;
-use crate::store::journal::Journal;
-
-/// The name of the file in a run's directory that holds its plan. `test --replay` reads this file.
-pub const PLAN_FILE: &str = "plan.txt";
 
 #[derive(Clone, Default)]
 pub struct RunControl {
@@ -90,6 +88,20 @@ pub struct Injections {
     pub faults: Vec<FiredFault>,
     /// The stalls that took effect, in time order. Times are relative to the start of the history.
     pub stalls: Vec<(NodeId, StallEvent)>,
+}
+
+impl Injections {
+    /// Lists the stalls as the page of the run shows them.
+    pub fn held_threads(&self) -> Vec<HeldThread> {
+        let stalls = self.stalls.iter();
+        stalls
+            .map(|(node, stall)| HeldThread {
+                node: *node,
+                location: stall.location.to_string(),
+                period: stall.at..stall.at + stall.duration,
+            })
+            .collect()
+    }
 }
 
 impl Injections {

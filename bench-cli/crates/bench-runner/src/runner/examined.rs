@@ -2,6 +2,12 @@
 
 use std::path::Path;
 
+use bench_evidence::causes::backlog;
+use bench_evidence::config::TestConfig;
+use bench_evidence::explain::{diagnosis, early_end, silence};
+use bench_evidence::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations_in};
+use bench_evidence::output_tail::OutputTail;
+use bench_evidence::wire::protocol_error::ProtocolError;
 use bench_harness::checker::counterexample::{Claim, Counterexample, list};
 use bench_harness::checker::{Report, Validity};
 use bench_harness::history::History;
@@ -9,12 +15,6 @@ use bench_harness::verdict;
 
 use super::RunControl;
 use super::driver::{DriverStats, Liveness};
-use crate::causes::backlog;
-use crate::config::TestConfig;
-use crate::explain::{diagnosis, early_end, silence};
-use crate::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations_in};
-use crate::output_tail::OutputTail;
-use crate::wire::protocol_error::ProtocolError;
 
 /// The evidence of a completed run, and the texts of its [`TestResult`](super::TestResult).
 pub(super) struct Examined {

@@ -4,15 +4,15 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::store::abort::AbortReason;
+use bench_evidence::store::{METRICS_FILE, Store};
 use bench_harness::edn::Value;
 use bench_harness::history;
 
 use super::driver::DriverStats;
 use super::{ExecutedRun, HISTORY_FILE};
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::store::abort::AbortReason;
-use crate::store::{METRICS_FILE, Store};
 
 impl ExecutedRun {
     /// Writes the history, the results and the findings. `results.edn` comes last, so that a run which has it is whole.

@@ -3,15 +3,15 @@
 //! The limits apply to data that accumulates, and to output far out of proportion to a node's input. A node
 //! that keeps receiving messages may send any number in total.
 
+use bench_evidence::error::RunError;
+use bench_evidence::options::batcher;
+use bench_evidence::store::journal::OVERHEAD;
+use bench_evidence::wire::message::Body;
+use bench_evidence::wire::names::AddressBook;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::run::Run;
 
-use crate::error::RunError;
-use crate::options::batcher;
 use crate::process::traced::InTransit;
-use crate::store::journal::OVERHEAD;
-use crate::wire::message::Body;
-use crate::wire::names::AddressBook;
 
 /// The maximum size of one node's undelivered messages, in bytes.
 const MAX_BACKLOG: usize = 128 << 20;

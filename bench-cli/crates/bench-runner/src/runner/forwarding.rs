@@ -9,15 +9,14 @@
 
 use std::time::Duration;
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::measure::message_storm::flooding;
+use bench_evidence::store::journal::{Journal, Message};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::settings::WorkloadKind;
 use rustc_hash::FxHashMap;
 use serde_json::{Map, Value as Json};
-
-use super::message_storm::flooding;
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::store::journal::{Journal, Message};
 
 /// The journal is first searched after this many messages.
 const MIN_MESSAGES: u64 = 5_000;

@@ -1,10 +1,9 @@
 //! Detects broadcast nodes whose messages multiply in size, because they keep every copy of a value.
 
+use bench_evidence::error::RunError;
+use bench_evidence::store::journal::Message;
 use rustc_hash::FxHashSet;
 use serde_json::Value as Json;
-
-use crate::error::RunError;
-use crate::store::journal::Message;
 
 /// Shorter messages are not parsed.
 const MIN_BYTES: usize = 1024;

@@ -18,12 +18,9 @@
 //! Any other start of a node is a [`short_run`] in the same loop, such as the checks in [`probe`].
 
 mod attempt;
-pub mod budget;
 mod clock;
 mod control;
 mod driver;
-pub mod early_count;
-pub mod estimate;
 mod examined;
 pub mod figures;
 mod files;
@@ -31,18 +28,24 @@ pub(crate) mod flood;
 mod forwarding;
 mod growth;
 pub mod hold;
-pub mod lateness;
-mod measurements;
-pub mod message_storm;
 mod nodes;
 pub mod probe;
 mod refusal;
 mod repetition;
 pub mod short_run;
+mod sweep_link;
 pub mod used_files;
 
 use std::path::PathBuf;
 
+use bench_evidence::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
+use bench_evidence::error::RunError;
+use bench_evidence::judge::{Circumstance, Evidence, Findings, Policy, judge};
+use bench_evidence::measure::Measurements;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::store::Store;
+use bench_evidence::store::journal::Journal;
+use bench_evidence::store::log::Log;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
@@ -51,20 +54,12 @@ use bench_harness::results;
 
 use self::attempt::Testbed;
 use self::control::Recording;
-pub use self::control::{Injections, PLAN_FILE, RunControl, stalled_dependencies};
+pub use self::control::{Injections, RunControl, stalled_dependencies};
 use self::examined::Examined;
-pub use self::lateness::Lateness;
-pub use self::measurements::Measurements;
 pub use self::repetition::Reproducibility;
-use crate::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
-use crate::error::RunError;
-use crate::judge::{Circumstance, Evidence, Findings, Policy, judge};
-use crate::options::engine::ClockKind;
+use crate::failure::simulation_error;
 use crate::process::orphans;
 use crate::signals::CaughtSignals;
-use crate::store::Store;
-use crate::store::journal::Journal;
-use crate::store::log::Log;
 use crate::system;
 
 /// The exit status of `bench-cli test` when the runner itself, not a node, prevented the run from finishing
@@ -122,7 +117,7 @@ pub struct ExecutedRun {
     pub partial: Option<(History, Journal)>,
     /// A paragraph for each power loss that took something.
     pub power_losses: Vec<String>,
-    /// The content of [`METRICS_FILE`](crate::store::METRICS_FILE), for a run with results.
+    /// The content of [`METRICS_FILE`](bench_evidence::store::METRICS_FILE), for a run with results.
     metrics: Value,
 }
 
@@ -231,7 +226,7 @@ fn run_once(
 ) -> Result<ExecutedRun, RunError> {
     system::raise_file_limit();
     let store = Store::create(&given.directory, given.settings.workload)?;
-    crate::store::settings::write(&store, given)?;
+    bench_evidence::store::settings::write(&store, given)?;
     let spec = &with_data_folder(given, control, &store)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
     let is_simulated = spec.clock == ClockKind::Simulated;
@@ -419,7 +414,7 @@ fn why_discarded(run: &ExecutedRun, attempt: Attempt<'_>, testbed: &Testbed) -> 
         return None;
     }
     let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
-    let error = RunError::of_node(
+    let error = simulation_error(
         &run.spec.names[poller],
         simtime::SimulationError::NotSimulated(reason.to_owned()),
     );

@@ -3,18 +3,19 @@
 use std::io;
 use std::time::Duration;
 
+use bench_evidence::error::RunError;
+use bench_evidence::output_tail::OutputTail;
+use bench_evidence::wire::names::AddressBook;
 use bench_harness::address::NodeId;
 use node::Time;
 use rustix::event::PollFd;
 use rustix::process::Signal;
 
 use super::clock::Clock;
-use crate::error::RunError;
-use crate::output_tail::OutputTail;
+use crate::failure::simulation_error;
 use crate::process::NodeProcess;
 use crate::process::traced::{InTransit, SimulatedProcess, Workers};
 use crate::system;
-use crate::wire::names::AddressBook;
 
 /// The maximum timeout of one `poll` call. A signal that arrives just before the call goes unnoticed for at
 /// most this long. This value also keeps Linux's timer slack (0.1 % of the timeout) at its minimum of 50 µs.
@@ -139,7 +140,7 @@ impl Nodes {
                     let held_before = process.in_transit().output;
                     if process
                         .run(*now)
-                        .map_err(|error| RunError::of_node(names.of(node), error))?
+                        .map_err(|error| simulation_error(names.of(node), error))?
                     {
                         ready.push(node);
                     }

@@ -5,6 +5,15 @@ use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::explain::failures::unanswered;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::wire::message;
+use bench_evidence::wire::message::Body;
+use bench_evidence::wire::protocol_error::ProtocolError;
 use bench_harness::address::NodeId;
 use bench_harness::payload::Payload as _;
 use bench_harness::settings::{Settings, node_names};
@@ -15,15 +24,6 @@ pub use super::refusal::InitFailure;
 use super::short_run::{EarlyEnd, ShortOutcome, ShortRun, ShortRunInterrupted};
 use super::used_files::UsedFiles;
 use super::{RunControl, attempt};
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::explain::failures::unanswered;
-use crate::options::engine::ClockKind;
-use crate::options::node::NodeCommand;
-use crate::options::start_date::StartDate;
-use crate::wire::message;
-use crate::wire::message::Body;
-use crate::wire::protocol_error::ProtocolError;
 
 /// Busy-polling is only detected after a second without messages.
 pub const MIN_SIMULATED_TIME: Duration = Duration::from_secs(2);

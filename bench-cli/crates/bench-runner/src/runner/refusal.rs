@@ -1,6 +1,6 @@
 //! The failure of a probe.
 
-use crate::error::RunError;
+use bench_evidence::error::RunError;
 
 /// Why a node did not answer `init`.
 #[derive(Debug)]

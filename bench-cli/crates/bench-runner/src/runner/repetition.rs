@@ -6,20 +6,20 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::config::Verbosity;
+use bench_evidence::error::RunError;
+use bench_evidence::judge::{Cause, Findings};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::store::Store;
+use bench_evidence::store::log::Log;
 use bench_harness::history;
 use rustix::process::Signal;
 
 use super::attempt::{self, Testbed};
 use super::{ExecutedRun, HISTORY_FILE, driver, with_data_folder};
-use crate::config::TestConfig;
-use crate::config::Verbosity;
-use crate::error::RunError;
-use crate::judge::{Cause, Findings};
-use crate::options::engine::ClockKind;
 use crate::process::orphans;
 use crate::signals::CaughtSignals;
-use crate::store::Store;
-use crate::store::log::Log;
 
 /// The time limit of the second run. If it is reached, only the history so far is compared.
 const MAX_DURATION: Duration = Duration::from_secs(20);

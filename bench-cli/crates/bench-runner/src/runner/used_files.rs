@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use bench_evidence::optional_file;
 use serde::{Deserialize, Serialize};
-
-use crate::optional_file;
 
 /// The file in which a run leaves its [`UsedFiles`] for its sweep.
 const FILE: &str = "used-files.json";

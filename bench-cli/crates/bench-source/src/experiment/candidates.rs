@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use bench_runner::options::template::BATCH_TIMEOUT;
+use bench_evidence::options::template::BATCH_TIMEOUT;
 
 use crate::Source;
 use crate::constant::Constant;

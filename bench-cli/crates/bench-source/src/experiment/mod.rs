@@ -7,13 +7,13 @@ mod trials;
 mod variables;
 
 use anyhow::{bail, ensure};
+use bench_evidence::error::RunError;
+use bench_evidence::measure::estimate::Estimate;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::template::BATCH_TIMEOUT;
+use bench_evidence::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
 use bench_harness::settings::Settings;
-use bench_runner::error::RunError;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::template::BATCH_TIMEOUT;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use bench_runner::runner::estimate::Estimate;
 use bench_runner::signals::CaughtSignals;
 
 use self::measurement::Cost;

@@ -4,13 +4,13 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
+use bench_evidence::error::RunError;
+use bench_evidence::measure::estimate::Estimate;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_evidence::parallel::{cores, in_parallel};
 use bench_harness::settings::Settings;
-use bench_runner::error::RunError;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
-use bench_runner::parallel::{cores, in_parallel};
-use bench_runner::runner::estimate::Estimate;
 use bench_runner::runner::probe;
 use bench_runner::signals;
 

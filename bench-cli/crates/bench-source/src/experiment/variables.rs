@@ -3,7 +3,7 @@
 //! The default of such a variable is usually a string, which is no constant that can be varied. The user can set the
 //! variable instead.
 
-use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_evidence::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use crate::Source;
 use crate::tokens::{Kind, Language, Token, tokens};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
+use bench_evidence::listing;
 
 use super::has_extension;
 use crate::references;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 
 use super::manifest::BuildScript;
 use super::{Suggestion, wrapper_or};

@@ -7,7 +7,7 @@ use crate::tree::log_unreadable;
 
 /// Reads a manifest in any of the encodings that editors write. One that cannot be read counts as empty.
 fn read(manifest: &Path) -> String {
-    bench_runner::text::read_lossy(manifest)
+    bench_evidence::text::read_lossy(manifest)
         .inspect_err(|error| log_unreadable(manifest, error))
         .unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 
 use super::manifest::XmlElements;
 use super::{Suggestion, wrapper_or};

@@ -14,10 +14,10 @@ mod typescript;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::listing;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
 
 pub(crate) use self::typescript::TsConfig;
 use crate::toolchain::{Script, Toolchain as _, UserCommand};

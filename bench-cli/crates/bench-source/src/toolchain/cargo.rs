@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, anyhow};
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
 use serde::Deserialize;
 
 use super::cargo_seed::copy_dependencies;
@@ -379,7 +379,7 @@ impl Toolchain for Cargo {
         ]));
         let (_lock, copy, target) = (
             cache::lock(&own)?,
-            own.join(bench_runner::copies::COPY),
+            own.join(bench_evidence::copies::COPY),
             own.join("target"),
         );
         snapshot.prune(&copy, Path::new("/"), &|file| file.ends_with("Cargo.lock"))?;

@@ -6,8 +6,8 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, ensure};
-use bench_runner::listing;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::listing;
+use bench_evidence::options::usage::UsageError;
 use bench_runner::program::is_executable;
 
 use super::{Build, Toolchain, cargo, output};

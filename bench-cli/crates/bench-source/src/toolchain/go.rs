@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{anyhow, ensure};
-use bench_runner::listing;
+use bench_evidence::listing;
 
 use super::{Build, Toolchain, output};
 use crate::cache::within;

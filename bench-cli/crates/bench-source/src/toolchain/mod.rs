@@ -16,9 +16,9 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
+use bench_evidence::quote::without_colours;
 use bench_runner::process::orphans;
-use bench_runner::quote::without_colours;
 use bench_runner::signals;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -84,7 +84,7 @@ pub(crate) struct Build<'a> {
 
 impl Build<'_> {
     fn copy(&self) -> PathBuf {
-        self.program.with_file_name(bench_runner::copies::COPY)
+        self.program.with_file_name(bench_evidence::copies::COPY)
     }
 
     fn checksum(&self) -> anyhow::Result<Option<u32>> {

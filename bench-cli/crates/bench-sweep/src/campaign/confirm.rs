@@ -8,10 +8,10 @@ use bench_analysis::runs::{NodeVariant, Purpose, StoredAttempt};
 use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::{Metric, RunRecord, csv_file};
 use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::UsageError;
 use bench_harness::plural::{are, count};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
 
 use super::sweep::StoredSweep;
 use crate::campaign::sweep::{CSV_FILE, Mismatch, Options, Script};

@@ -16,9 +16,9 @@ use bench_data::spec::compatibility::differences;
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Names, Node, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::start_date::StartDate;
-use bench_runner::text;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::text;
 
 use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
 use crate::store::attempts_table::{self, AttemptsTable};

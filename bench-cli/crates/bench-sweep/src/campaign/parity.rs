@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::ensure;
 use bench_data::record::{RunRecord, csv_file};
 use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::value::ParameterValue;
 use node::StrategyKind;
 
 use super::sweep::StoredSweep;

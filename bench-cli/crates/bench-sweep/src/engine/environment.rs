@@ -4,7 +4,7 @@ use std::env;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use bench_runner::options::node::NodeCommand;
+use bench_evidence::options::node::NodeCommand;
 
 /// The variables of this process, and those that a run sets on top of them.
 #[derive(Clone, Debug, Default)]

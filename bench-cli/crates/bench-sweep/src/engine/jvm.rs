@@ -1,6 +1,6 @@
 //! Options for Maelstrom's JVM. They go on its command line, since a node in Java would inherit a variable.
 
-use bench_runner::options::jvm::{OPTION_VARIABLES, may_choose_collector, may_choose_compiler};
+use bench_evidence::options::jvm::{OPTION_VARIABLES, may_choose_collector, may_choose_compiler};
 
 use std::fs;
 use std::path::PathBuf;

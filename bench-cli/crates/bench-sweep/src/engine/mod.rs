@@ -24,12 +24,12 @@ use std::time::Duration;
 use bench_data::record::{Details, Load, RunOutcome, Status};
 pub use bench_data::spec::backend::Backend;
 use bench_data::spec::{RunSpec, SweepSpec};
+use bench_evidence::options::engine::{ClockKind, EngineKind};
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::parallel::cores;
 use bench_harness::named;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::Settings;
-use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::options::node::NodeCommand;
-use bench_runner::parallel::cores;
 use bench_runner::runner::SIMULATOR_REVISION;
 use tokio::sync::mpsc;
 
@@ -84,14 +84,14 @@ impl EngineResult {
     }
 
     #[must_use]
-    pub fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
+    pub fn with_causes(mut self, causes: bench_evidence::causes::Causes) -> EngineResult {
         self.details.causes = causes;
         self
     }
 
     pub(crate) fn with_message_count(
         mut self,
-        message_count: Option<bench_runner::runner::budget::MessageCount>,
+        message_count: Option<bench_evidence::measure::budget::MessageCount>,
     ) -> EngineResult {
         self.details.message_count = message_count;
         self

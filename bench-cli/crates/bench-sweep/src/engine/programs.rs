@@ -8,9 +8,9 @@ use std::time::SystemTime;
 
 use anyhow::{Context as _, anyhow, ensure};
 use bench_data::spec::{Node, RunSpec};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::secrets;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::secrets;
 use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
@@ -192,7 +192,7 @@ impl Programs {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
 

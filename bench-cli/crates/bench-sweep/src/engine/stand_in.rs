@@ -4,15 +4,15 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use bench_data::record::{RunOutcome, Status};
+use bench_evidence::causes::Causes;
+use bench_evidence::judge::Findings;
+use bench_evidence::measure::budget::MessageCount;
+use bench_evidence::routes;
+use bench_evidence::store::journal::Journal;
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::settings::Settings;
 use bench_harness::verdict;
-use bench_runner::causes::Causes;
-use bench_runner::judge::Findings;
-use bench_runner::routes;
-use bench_runner::runner::budget::MessageCount;
-use bench_runner::store::journal::Journal;
 
 use super::in_process::SimulatedRun;
 use super::{EngineResult, RunRequest};

@@ -4,9 +4,9 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
+use bench_evidence::parallel;
+use bench_evidence::store::space::free_bytes;
 use bench_harness::plural::count;
-use bench_runner::parallel;
-use bench_runner::store::space::free_bytes;
 use bench_runner::system::IS_LINUX;
 
 use super::{CheckResult, Severity};

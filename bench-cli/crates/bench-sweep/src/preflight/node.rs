@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use bench_data::spec::SweepSpec;
+use bench_evidence::config::DATA_VARIABLE;
+use bench_evidence::error::RunError;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::node_flags;
+use bench_evidence::store::abort::on_one_line;
 use bench_harness::settings::{Concurrency, Fault, Settings, WorkloadKind, node_names};
-use bench_runner::config::DATA_VARIABLE;
-use bench_runner::error::RunError;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::shell;
-use bench_runner::options::usage::node_flags;
 use bench_runner::program::{self, Unrunnable};
 use bench_runner::runner::probe;
 use bench_runner::runner::probe::InitFailure;
 use bench_runner::runner::short_run::ShortRunInterrupted;
-use bench_runner::store::abort::on_one_line;
 
 use super::CheckResult;
 use crate::engine::programs::Programs;

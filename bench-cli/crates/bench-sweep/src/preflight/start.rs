@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use bench_data::record::RunOutcome;
-use bench_runner::options::jvm::OPTION_VARIABLES;
+use bench_evidence::options::jvm::OPTION_VARIABLES;
 
 use super::tools::install;
 use super::{CheckResult, maelstrom};

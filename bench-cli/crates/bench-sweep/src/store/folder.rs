@@ -15,7 +15,7 @@ use bench_data::record::{
 use bench_data::spec::file::SPEC_FILE;
 pub use bench_data::spec::shard::SHARDS_FOLDER;
 use bench_data::spec::shard::Shard;
-use bench_runner::{listing, text};
+use bench_evidence::{listing, text};
 use serde::de::DeserializeOwned;
 
 use super::row_digests::ROW_DIGESTS_FILE;
@@ -257,7 +257,7 @@ pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     }
 
     let log = resolved(folder).join(&record.measured.log);
-    record.measured.log = bench_source::relative(&log, &resolved(out))
+    record.measured.log = bench_evidence::listing::relative(&log, &resolved(out))
         .display()
         .to_string();
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bench_runner::text;
+use bench_evidence::text;
 use bench_source::TrackedFiles;
 
 use super::folder::{IGNORE_FILE, replace_file};

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_runner::text;
+use bench_evidence::text;
 
 use super::folder::{IGNORE_FILE, replace_file};
 use super::remove_entry;

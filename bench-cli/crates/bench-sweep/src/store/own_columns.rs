@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::Context as _;
 use bench_data::record::RunRecord;
 use bench_data::record::all_runs::{self, ALL_RUNS_FILE, AttemptRow};
-use bench_runner::errln;
-use bench_runner::listing::free_folder_beside;
+use bench_evidence::errln;
+use bench_evidence::listing::free_folder_beside;
 
 use super::folder::replace_file;
 use super::record::fingerprint;

@@ -33,9 +33,9 @@ use bench_data::record::{Metric, RunRecord, csv_file};
 use bench_data::spec::description::Description;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use bench_data::spec::{RunSpec, SweepSpec};
+use bench_evidence::listing::relative;
+use bench_evidence::options::value_list::ValueList;
 use bench_harness::settings::Topology;
-use bench_runner::options::value_list::ValueList;
-use bench_source::relative;
 
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE};
 use super::integrity::Flaw;

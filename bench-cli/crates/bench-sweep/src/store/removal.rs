@@ -7,8 +7,8 @@ use std::{fs, io};
 use anyhow::Context as _;
 use bench_analysis::runs::NodeVariant;
 use bench_data::spec::SweepSpec;
-use bench_runner::errln;
-use bench_runner::listing::free_folder_beside;
+use bench_evidence::errln;
+use bench_evidence::listing::free_folder_beside;
 
 use super::folder::{self, IGNORE_FILE, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};

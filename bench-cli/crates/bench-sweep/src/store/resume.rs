@@ -194,7 +194,7 @@ mod tests {
     use bench_data::examples::example;
     use bench_data::record::Status;
     use bench_data::spec::compatibility::covering;
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

@@ -6,7 +6,7 @@ use std::path::Path;
 use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
 use bench_data::spec::file::SPEC_FILE;
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 
 /// A name in the column `series` that the sweep does not use.
 #[derive(Debug)]

@@ -14,8 +14,8 @@ use bench_data::record::details::{self, SideTables};
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::record::{LATENCIES_FILE, RunRecord};
 use bench_data::spec::file::SPEC_FILE;
-use bench_runner::errln;
-use bench_runner::listing::free_folder_beside;
+use bench_evidence::errln;
+use bench_evidence::listing::free_folder_beside;
 
 use super::document::Table;
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, files_in, replace_file};

@@ -10,7 +10,7 @@ use bench_data::spec::SweepSpec;
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::{Build, Description};
 use bench_data::spec::file::SPEC_FILE;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::attempts_table::AttemptsTable;
 use super::folder::{self, write_atomically};

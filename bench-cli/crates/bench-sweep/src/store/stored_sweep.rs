@@ -13,9 +13,9 @@ use bench_data::record::{RunRecord, details};
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::names::first_names;
 use bench_data::spec::{SweepSpec, command};
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::shell;
 use bench_harness::plural::count;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::shell;
 
 use super::folder::{add_details, csv_of, is_table_of_all_runs};
 use super::integrity::Flaw;

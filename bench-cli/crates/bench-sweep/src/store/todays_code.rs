@@ -6,7 +6,8 @@ use bench_analysis::SweepRuns;
 use bench_analysis::Today;
 use bench_data::spec::description::{Build, SourceTable};
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{BuildProfile, NodeFiles, NodeFolder, Recipe, Source, Trust, WantedNode};
+use bench_evidence::options::source_flags::Recipe;
+use bench_source::{BuildProfile, NodeFiles, NodeFolder, Source, Trust, WantedNode};
 
 use super::Snapshot;
 use super::code::{Code, Entry, Program, TodaysCode};

@@ -12,7 +12,7 @@ use bench_data::spec::defaults::StoredDefaults;
 use bench_data::spec::description::{Build, Description};
 use bench_data::spec::file::SpecFile;
 use bench_data::spec::shard::SHARDS_FOLDER;
-use bench_runner::copies;
+use bench_evidence::copies;
 use sha2::{Digest as _, Sha256};
 
 /// Notes the program of `spec`, and how it is built and started. The sweep runs even if the notes cannot be written.

@@ -7,7 +7,7 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 use bench_runner::process::capabilities;
 use bench_runner::process::group::ProcessGroup;
 use nix::sys::resource::{UsageWho, getrusage};

@@ -1,8 +1,8 @@
 //! Warnings about flags of `test` and `soak` that are accepted, but cannot take effect.
 
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::setting_table::SettingDef;
 use bench_harness::settings::Settings;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::setting_table::SettingDef;
 
 use super::node_args::NodeArgs;
 use super::settings_args::SettingsArgs;

@@ -4,16 +4,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
+use bench_evidence::options::durations::DefaultUnit;
+use bench_evidence::options::list::{self, Choice};
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::secrets;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::source_flags::Recipe;
+use bench_evidence::options::template::{self, BATCH_TIMEOUT};
+use bench_evidence::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError, ensure_one_timeout};
 use bench_harness::settings::Settings;
-use bench_runner::options::durations::DefaultUnit;
-use bench_runner::options::list::{self, Choice};
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::secrets;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::template::{self, BATCH_TIMEOUT};
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError, ensure_one_timeout};
 use bench_source::{
-    BuildProfile, Effort, Found, Recipe, Source, TimeoutRole, TrialSettings, Trust, WantedNode,
+    BuildProfile, Effort, Found, Source, TimeoutRole, TrialSettings, Trust, Vary, WantedNode,
 };
 use clap::{ArgGroup, Args};
 
@@ -185,7 +186,7 @@ impl NodeArgs {
             path: source.chosen().unwrap_or(path),
             ..recipe
         };
-        node.source = Some(recipe.flags(&source.varied()).fill(&bindings)?);
+        node.source = Some(Vary::flags(recipe, &source.varied()).fill(&bindings)?);
         Ok(())
     }
 

@@ -4,17 +4,17 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bench_evidence::challenge::{self, Challenge, workload_settings};
+use bench_evidence::config::{DATA_VARIABLE, ensure_valid_settings};
+use bench_evidence::options::durations::DefaultUnit;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::size_limits::ensure_size_can_run;
+use bench_evidence::options::size_limits::{MAX_JOBS, MAX_RUNS, MAX_SOAK_RUNS, count};
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value_list::ValueList;
+use bench_evidence::parallel::cores;
 use bench_harness::settings::{FaultKind, Faults, Settings};
-use bench_runner::challenge::{self, Challenge, workload_settings};
-use bench_runner::config::{DATA_VARIABLE, ensure_valid_settings};
-use bench_runner::options::durations::DefaultUnit;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::size_limits::ensure_size_can_run;
-use bench_runner::options::size_limits::{MAX_JOBS, MAX_RUNS, MAX_SOAK_RUNS, count};
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
-use bench_runner::parallel::cores;
 use bench_source::WantedNode;
 use clap::{Arg, Args};
 
@@ -254,8 +254,8 @@ impl SearchArgs {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::config::TestConfig;
-    use bench_runner::options::command_line::Reader;
+    use bench_evidence::config::TestConfig;
+    use bench_evidence::options::command_line::Reader;
     use clap::FromArgMatches as _;
 
     use super::*;

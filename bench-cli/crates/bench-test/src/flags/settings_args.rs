@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use anyhow::bail;
+use bench_evidence::options::durations::{DefaultUnit, parse_duration};
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value_list::ValueList;
 use bench_harness::settings::Settings;
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 /// The settings given on the command line. Each may be a list; numbers and durations may be ranges.

@@ -5,11 +5,11 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use bench_runner::challenge::RunLimits;
-use bench_runner::errln;
-use bench_runner::options::durations::DefaultUnit;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::secrets;
+use bench_evidence::challenge::RunLimits;
+use bench_evidence::errln;
+use bench_evidence::options::durations::DefaultUnit;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::secrets;
 use bench_source::Vary;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -30,7 +30,7 @@ pub struct LaunchArgs {
     #[arg(long_help = format!(
         "Environment variable of your node\n\nThe value may have placeholders, as in --node-args: \
          'TIMEOUT={{batch_timeout_ms}}'. Repeatable. The value is neither stored nor printed if the name {}.",
-        bench_runner::options::secrets::RULE
+        bench_evidence::options::secrets::RULE
     ))]
     pub node_env: Vec<(String, String)>,
 }

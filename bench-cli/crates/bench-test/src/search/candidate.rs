@@ -3,9 +3,9 @@
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
+use bench_evidence::challenge::{Challenge, ChallengeStage, maelstrom_defaults};
 use bench_harness::schedule::Plan;
 use bench_harness::settings::Settings;
-use bench_runner::challenge::{Challenge, ChallengeStage, maelstrom_defaults};
 
 use super::Trial;
 use super::aimed::Probes;

@@ -38,7 +38,7 @@ struct Source {
 
 impl Source {
     fn read(path: &Path) -> Source {
-        let text = bench_runner::text::read_lossy(path)
+        let text = bench_evidence::text::read_lossy(path)
             .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
             .unwrap_or_default();
         Source::new(&path.to_string_lossy(), &text)

@@ -3,11 +3,11 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use bench_evidence::challenge::{Challenge, ChallengeStage};
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{
     Faults, Latency, MessageFaults, Nemesis, Noise, Settings, WorkloadKind,
 };
-use bench_runner::challenge::{Challenge, ChallengeStage};
 
 use super::Trial;
 use super::candidate::Candidate;

@@ -2,11 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
-use bench_runner::config::TestConfig;
-use bench_runner::error::RunError;
-use bench_runner::judge::{Circumstance, Judgement};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::parallel::in_parallel;
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::judge::{Circumstance, Judgement};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::parallel::in_parallel;
 use bench_runner::program::folder::{scratch_folder, temporary_folder};
 use bench_runner::runner::{self, RunControl};
 use simtime::Coverage;

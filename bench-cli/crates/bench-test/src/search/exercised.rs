@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use bench_evidence::judge::is_answer;
 use bench_harness::history::{Function, History, OpType, Process};
 use bench_harness::plural::count;
-use bench_runner::judge::is_answer;
 
 /// For each type of operation, the number of attempts, and whether any got an answer that can be checked.
 #[derive(Default)]

@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use bench_evidence::challenge::Challenge;
+use bench_evidence::error::RunError;
+use bench_evidence::options::engine::ClockKind;
 use bench_harness::settings::Fault;
-use bench_runner::challenge::Challenge;
-use bench_runner::error::RunError;
-use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::Reproducibility;
 use bench_runner::signals::CaughtSignals;
 use rustix::process::Signal;

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use bench_evidence::challenge::{Challenge, ChallengeStage};
+use bench_evidence::judge::{Cause, Circumstance, Class, Judgement, Policy, judge};
+use bench_evidence::store::journal::Message;
 use bench_harness::address::Address;
 use bench_harness::checker::Stats;
 use bench_harness::history::{History, Op, OpType};
@@ -9,10 +12,7 @@ use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::Plan;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::challenge::{Challenge, ChallengeStage};
-use bench_runner::judge::{Cause, Circumstance, Class, Judgement, Policy, judge};
 use bench_runner::runner::{ExecutedRun, TestResult};
-use bench_runner::store::journal::Message;
 
 use super::candidate::Candidate;
 use super::focus::Focus;

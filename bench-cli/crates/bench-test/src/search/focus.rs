@@ -4,12 +4,12 @@ use std::collections::{BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use bench_evidence::judge::Cause;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::function::Function;
 use bench_harness::history::{History, Op, OpType, Process};
 use bench_harness::schedule::{Plan, PlannedFault, PlannedOperation, PlannedStall};
-use bench_runner::judge::Cause;
 use bench_runner::runner::ExecutedRun;
 
 type Span = RangeInclusive<Duration>;

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::Path;
 
+use bench_evidence::judge::{Answer, Class, Finding, Judgement, Weight};
 use bench_harness::plural::count;
-use bench_runner::judge::{Answer, Class, Finding, Judgement, Weight};
 use bench_runner::program::folder::TemporaryFolder;
 use bench_runner::runner::ExecutedRun;
 
@@ -162,8 +162,8 @@ impl Ledger {
 
 #[cfg(test)]
 mod tests {
+    use bench_evidence::judge::{Cause, Circumstance, Evidence, Policy, judge};
     use bench_harness::checker::Validity;
-    use bench_runner::judge::{Cause, Circumstance, Evidence, Policy, judge};
 
     use super::*;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use bench_evidence::store::journal::Journal;
 use bench_harness::address::Address;
 use bench_harness::rng_streams::RngStream;
 use bench_harness::schedule::{Direction, Flag};
-use bench_runner::store::journal::Journal;
 use serde_json::value::RawValue;
 
 use super::trial::{choose, choose_weighted};

@@ -4,11 +4,11 @@ use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use bench_evidence::shrink::reduce;
 use bench_harness::schedule::{Plan, PlanOption};
 use bench_harness::settings::{
     Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology,
 };
-use bench_runner::shrink::reduce;
 
 use super::candidate::Candidate;
 use super::explorer::Session;

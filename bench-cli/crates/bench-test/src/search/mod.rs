@@ -33,11 +33,11 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::Duration;
 
+use bench_evidence::config::{TestConfig, Verbosity, empty_data_folder};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Fault, Settings, node_names};
-use bench_runner::config::{TestConfig, Verbosity, empty_data_folder};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
 
 pub use self::coverage::LineCoverage;
 pub use self::explorer::{Exploration, Explorer, FirstFailure, SearchProgress};

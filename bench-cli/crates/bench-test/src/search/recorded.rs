@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::store::journal::{Journal, Message};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::history::{History, OpType, Process};
 use bench_harness::nemesis::timeline;
@@ -11,8 +13,6 @@ use bench_harness::schedule::{
     DataLoss, FaultAction, FaultTarget, Plan, PlannedFault, PlannedOperation, Trigger,
 };
 use bench_harness::settings::Fault;
-use bench_runner::config::TestConfig;
-use bench_runner::store::journal::{Journal, Message};
 
 /// How long a node stays down after `--kill-after-output` has killed it.
 const CRASH_DOWNTIME: Duration = Duration::from_millis(100);

@@ -1,8 +1,8 @@
 //! The names of the tactics that draw a run. Each has its own random stream and can be switched off, so that
 //! `zoo/cost.py` can measure what it earns.
 
+use bench_evidence::options::usage::UsageError;
 use bench_harness::rng_streams::{RngStream, StreamPurpose};
-use bench_runner::options::usage::UsageError;
 
 use super::aimed;
 

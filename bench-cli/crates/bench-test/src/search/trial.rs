@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use bench_evidence::config::{CrashPoint, ensure_valid_settings};
+use bench_evidence::options::setting_table::SettingDef;
 use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
     Settings, Topology, WorkloadKind, node_names,
 };
-use bench_runner::config::{CrashPoint, ensure_valid_settings};
-use bench_runner::options::setting_table::SettingDef;
 
 use super::{FailedTrial, Search};
 
@@ -324,8 +324,8 @@ pub(super) fn choose_weighted<T>(
 
 #[cfg(test)]
 pub(super) mod tests {
-    use bench_runner::judge::Cause;
-    use bench_runner::options::node::NodeCommand;
+    use bench_evidence::judge::Cause;
+    use bench_evidence::options::node::NodeCommand;
 
     use super::*;
     use crate::search::failure::TrialFailure;

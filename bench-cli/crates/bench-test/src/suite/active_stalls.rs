@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
+use bench_evidence::error::RunError;
 use bench_harness::address::NodeId;
 use bench_harness::history::OpType;
-use bench_runner::error::RunError;
 use bench_runner::runner::ExecutedRun;
 use simtime::StallEvent;
 

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_evidence::config::{TestConfig, Verbosity};
 use bench_harness::schedule::Plan;
-use bench_runner::config::{TestConfig, Verbosity};
 use bench_runner::program::folder::temporary_folder;
 use bench_runner::program::{self, executable};
 use bench_runner::runner::{self, RunControl};
@@ -53,7 +53,7 @@ pub(super) fn is_newer(source: &Path, program: &Path) -> bool {
 
 /// Returns the lines from which `program` was compiled, without what a formatter or a comment changes.
 fn read_source(path: &Path, program: &Path) -> Option<Vec<String>> {
-    let source = bench_runner::text::read_lossy(path)
+    let source = bench_evidence::text::read_lossy(path)
         .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
         .ok()?;
     if is_newer(path, program) {

@@ -4,21 +4,21 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bench_harness::checker::Validity;
-use bench_harness::schedule::{FaultAction, Plan};
-use bench_harness::settings::{Fault, FaultKind, Faults, Settings, WorkloadKind, node_names};
-use bench_runner::challenge::{
+use bench_evidence::challenge::{
     Challenge, ChallengeStage, ChallengeVerdict, RunLimits, WHOLE_RUN_SECONDS, maelstrom_defaults,
     workload_settings,
 };
-use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
-use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::shell;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags, node_flags};
+use bench_evidence::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
+use bench_evidence::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags, node_flags};
+use bench_harness::checker::Validity;
+use bench_harness::schedule::{FaultAction, Plan};
+use bench_harness::settings::{Fault, FaultKind, Faults, Settings, WorkloadKind, node_names};
 use bench_runner::runner::ExecutedRun;
 
 use super::plan_file;
@@ -157,7 +157,8 @@ impl TestCase {
             self.challenge?,
             self.limits,
             &run.spec,
-            result,
+            &result.history,
+            &result.journal,
             &run.measurements,
         ))
     }

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::store::space::{ensure_room, estimated_size, free_bytes};
+use bench_evidence::{errln, listing};
 use bench_harness::plural::count;
-use bench_runner::options::usage::UsageError;
-use bench_runner::store::space::{ensure_room, estimated_size, free_bytes};
-use bench_runner::{errln, listing};
 use clap::ValueEnum;
 use indicatif::DecimalBytes;
 

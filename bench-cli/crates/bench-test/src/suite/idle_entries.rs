@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use bench_evidence::judge::{Cause, Finding};
+use bench_evidence::store::journal::Journal;
 use bench_harness::plural::count;
 use bench_harness::schedule::{Plan, Trigger};
-use bench_runner::judge::{Cause, Finding};
 use bench_runner::runner::ExecutedRun;
-use bench_runner::store::journal::Journal;
 use serde::Deserialize;
 
 /// How many entries and types are listed.

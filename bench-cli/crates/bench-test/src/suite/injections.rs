@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
 
+use bench_evidence::config::TestConfig;
 use bench_harness::address::NodeId;
 use bench_harness::history::{History, Op, OpType, Process};
 use bench_harness::nemesis::timeline::{self, FaultPeriod};
 use bench_harness::plural::count;
 use bench_harness::schedule::{FaultAction, Plan, Trigger};
 use bench_harness::settings::Fault;
-use bench_runner::config::TestConfig;
 use bench_runner::runner::ExecutedRun;
 use simtime::StallEvent;
 
@@ -178,7 +178,7 @@ fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
         .source
         .as_ref()
         .filter(|(path, _)| !anchor::is_newer(path, program))?;
-    let source = bench_runner::text::read_lossy(path)
+    let source = bench_evidence::text::read_lossy(path)
         .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
         .ok()?;
     let line = source.lines().nth(number.checked_sub(1)? as usize)?;

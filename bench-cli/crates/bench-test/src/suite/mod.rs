@@ -17,9 +17,9 @@ mod verdict;
 
 use std::time::Instant;
 
-use bench_runner::config::TestConfig;
+use bench_evidence::config::TestConfig;
+use bench_evidence::store;
 use bench_runner::runner::{self, ExecutedRun, Reproducibility, RunControl};
-use bench_runner::store;
 
 pub use self::case::TestCase;
 use self::disk::DiskWatch;

@@ -1,11 +1,11 @@
 //! The messages and latencies of a valid run of `broadcast`, in words.
 
+use bench_evidence::causes::RunProblems;
+use bench_evidence::challenge::{ChallengeVerdict, EfficiencyLimits, RunLimits, StageVerdict};
+use bench_evidence::measure::Measurements;
+use bench_evidence::routes::{self, Routes, RoutesResult};
 use bench_harness::checker::Validity;
 use bench_harness::settings::Settings;
-use bench_runner::causes::RunProblems;
-use bench_runner::challenge::{ChallengeVerdict, EfficiencyLimits, RunLimits, StageVerdict};
-use bench_runner::routes::{self, Routes, RoutesResult};
-use bench_runner::runner::Measurements;
 
 /// Returns the figures of a run with a network latency, followed by its routes if it misses a limit of its
 /// challenge, or without a challenge one of 3d or 3e. Returns "" if the verdict's line has said it all.

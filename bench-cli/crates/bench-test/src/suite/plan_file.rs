@@ -4,10 +4,10 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use bench_evidence::config::TestConfig;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::text;
 use bench_harness::schedule::Plan;
-use bench_runner::config::TestConfig;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::text;
 
 use super::anchor::{self, Anchor};
 
@@ -44,7 +44,7 @@ fn begins_a_plan(text: &str) -> bool {
 impl PlanFile {
     pub(crate) fn read(path: &Path) -> anyhow::Result<PlanFile> {
         let path = &if path.is_dir() {
-            path.join(bench_runner::runner::PLAN_FILE)
+            path.join(bench_evidence::store::PLAN_FILE)
         } else {
             path.to_owned()
         };

@@ -6,16 +6,17 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::explain::{self, performer};
+use bench_evidence::judge::{Cause, Class, Judgement};
+use bench_evidence::measure::{Measurements, message_storm};
+use bench_evidence::output::wrap;
+use bench_evidence::page::{self, Highlights, RunPage, SentMessages};
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Claim;
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
-use bench_runner::config::TestConfig;
-use bench_runner::explain::{self, performer};
-use bench_runner::judge::{Cause, Class, Judgement};
-use bench_runner::output::wrap;
-use bench_runner::page::{self, Highlights, RunPage, SentMessages};
-use bench_runner::runner::{ExecutedRun, Measurements, TestResult, message_storm};
+use bench_runner::runner::{ExecutedRun, TestResult};
 
 /// Words that mark a line of a node's stderr as a likely error.
 const ERROR_WORDS: [&str; 12] = [
@@ -148,7 +149,7 @@ fn logged_errors(result: &TestResult) -> String {
             !line.contains('{') && ERROR_WORDS.iter().any(|word| line.contains(word))
         };
         let line =
-            bench_runner::quote::quote(String::from_utf8_lossy(&log).lines().rfind(is_error)?);
+            bench_evidence::quote::quote(String::from_utf8_lossy(&log).lines().rfind(is_error)?);
         Some(format!("{node} wrote to STDERR: {line}"))
     };
     nodes

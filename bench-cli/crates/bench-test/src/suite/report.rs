@@ -3,19 +3,20 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bench_evidence::causes::{CAUSES_FILE, Causes, RunProblems};
+use bench_evidence::challenge::ChallengeVerdict;
+use bench_evidence::error::RunError;
+use bench_evidence::explain;
+use bench_evidence::judge::{Cause, Finding, Judgement, judge};
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::page::{self, Highlights};
+use bench_evidence::routes::{self, ROUTES_FILE, RoutesResult};
+use bench_evidence::store::PLAN_FILE;
+use bench_evidence::store::verdict::{self, StoredVerdict};
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
-use bench_runner::causes::{CAUSES_FILE, Causes, RunProblems};
-use bench_runner::challenge::ChallengeVerdict;
-use bench_runner::error::RunError;
-use bench_runner::explain;
-use bench_runner::judge::{Cause, Finding, Judgement, judge};
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::page::{self, Highlights};
-use bench_runner::routes::{self, ROUTES_FILE, RoutesResult};
-use bench_runner::runner::{ExecutedRun, PLAN_FILE, Reproducibility, TestResult};
-use bench_runner::store::verdict::{self, StoredVerdict};
+use bench_runner::runner::{ExecutedRun, Reproducibility, TestResult};
 use rustix::process::Signal;
 use serde::Serialize;
 
@@ -357,7 +358,7 @@ impl RunReport {
         if let Some(Err(error)) = self
             .directory
             .as_deref()
-            .map(bench_runner::store::link_latest)
+            .map(bench_evidence::store::link_latest)
         {
             log::warn!("{error}");
         }
@@ -396,7 +397,7 @@ impl RunReport {
             &self.command().render(Reader::Anyone),
             &preface.join("\n\n"),
             Highlights {
-                stalls: &run.injections.stalls,
+                stalls: &run.injections.held_threads(),
                 slowest: self
                     .routes
                     .iter()

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bench_evidence::config::{TestConfig, Verbosity};
+use bench_evidence::judge::{Cause, Finding, judge};
+use bench_evidence::parallel::{cores, in_parallel};
 use bench_harness::schedule::{Plan, PlannedStall};
-use bench_runner::config::{TestConfig, Verbosity};
-use bench_runner::judge::{Cause, Finding, judge};
-use bench_runner::parallel::{cores, in_parallel};
 use bench_runner::program::folder::temporary_folder;
 use bench_runner::runner::{self, RunControl};
 use simtime::Location;

@@ -1,7 +1,7 @@
 //! A judgement in the terms of `maelstrom test`: its last line, and its exit status.
 
+use bench_evidence::judge::{Answer, Cause, Class, Judgement};
 use bench_harness::checker::Validity;
-use bench_runner::judge::{Answer, Cause, Class, Judgement};
 use bench_runner::runner::FAILED_STATUS;
 
 /// Maelstrom's exit status for a run that ended without results.

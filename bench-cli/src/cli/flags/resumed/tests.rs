@@ -3,7 +3,7 @@
 use bench_data::spec::description::Build;
 use bench_data::spec::file::SpecFile;
 use bench_data::spec::{FitRange, SweepSpec};
-use bench_runner::options::source_flags::SourceFlags;
+use bench_evidence::options::source_flags::SourceFlags;
 use clap::Parser;
 
 use super::*;
@@ -236,7 +236,7 @@ fn a_flag_that_is_left_out_is_kept_as_long_as_the_table_says() {
             let (_, inheritance) = first.resume(situation, &line);
             let taken = format!(
                 "{} ",
-                bench_runner::options::shell::join(&inheritance.taken_words())
+                bench_evidence::options::shell::join(&inheritance.taken_words())
                     .replace(['\'', '"'], "")
             );
 

@@ -2,7 +2,7 @@
 
 use bench_data::examples::failed;
 use bench_data::record::attempts::{Replaced, RetryReason};
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 
 use super::*;
 use crate::runs::{Check, PatchBase, Purpose};

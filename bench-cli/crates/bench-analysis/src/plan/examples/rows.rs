@@ -7,9 +7,9 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::options::value_list::ValueList;
 
 use super::models::LIMITS;
 use crate::plan::{NextSteps, PlanningOptions, RunBatch, SkipReason, SweepRequest, plan};

@@ -1,7 +1,7 @@
 //! Makes the runs that a timeout needs beside its check: below a [rare delay](crate::proof::LateValues), or to predict the next.
 
 use bench_data::spec::SweepSpec;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::Search;
 use crate::check::{FRESH_RUNS, MAX_FRESH_RUNS};

@@ -1,8 +1,8 @@
 //! Tries a clearly longer timeout before a search gives up, since a node that is overloaded needs one.
 
 use bench_data::record::{Metric, RunRecord};
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::engine::EngineKind;
 
 use super::overlooked::add_new;
 use super::{Found, Search};

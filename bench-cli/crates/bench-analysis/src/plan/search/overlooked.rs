@@ -6,7 +6,7 @@
 //! | recommends a timeout, or none | a check of each timeout whose runs met the limits with clearly fewer messages |
 //! | calls the node too slow | a whole run at the shortest timeout that could pass |
 
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::{Found, Search, full_runs_at};
 use crate::decision::CLEAR_GAIN;

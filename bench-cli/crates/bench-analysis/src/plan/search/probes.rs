@@ -1,7 +1,7 @@
 //! Short runs that find where the best timeout lies.
 
 use bench_data::spec::RunSpec;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::{Search, full_runs_at};
 use crate::plan::line::{Aim, Line, Sample, rounded};

@@ -4,8 +4,8 @@ use std::cmp::Ordering;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
-use bench_runner::causes::Defect;
-use bench_runner::judge::has_healthy_network;
+use bench_evidence::causes::Defect;
+use bench_evidence::judge::has_healthy_network;
 
 use super::Search;
 use crate::plan::line::{Line, Sample};

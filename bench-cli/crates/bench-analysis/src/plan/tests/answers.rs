@@ -1,7 +1,7 @@
 //! How good the planner's answers are, over many seeds.
 
 use bench_data::spec::RunSpec;
-use bench_runner::runner::budget::MessageCount;
+use bench_evidence::measure::budget::MessageCount;
 
 use crate::plan::examples::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use crate::plan::examples::rows::{ExampleSweep, Measure};
@@ -143,7 +143,7 @@ fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
     let sweep = ExampleSweep::new(
         Some(100),
         1,
-        bench_runner::options::engine::EngineKind::Maelstrom,
+        bench_evidence::options::engine::EngineKind::Maelstrom,
     )
     .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
     let checked: Vec<u64> = sweep

@@ -48,7 +48,7 @@ fn shortest_delayed_ms(sweep: &ExampleSweep) -> Option<u64> {
     let mut attempts = sweep.attempts.attempts();
     attempts.retain(|attempt| {
         attempt.length.is_none()
-            && bench_runner::judge::has_healthy_network(attempt.record.settings())
+            && bench_evidence::judge::has_healthy_network(attempt.record.settings())
             && Metric::Max.of(attempt.record) == Some(3000.0)
     });
     let timeouts = attempts

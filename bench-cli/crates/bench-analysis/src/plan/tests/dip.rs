@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 use proptest::prelude::*;
 
 use crate::conclusions::{Grade, Reason};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use crate::conclusions::Grade;
 use crate::plan::examples::models::{LIMITS, LateNode};

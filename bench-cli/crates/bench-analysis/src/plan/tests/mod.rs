@@ -10,8 +10,8 @@ mod service;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
-use bench_runner::causes::{Causes, Defect, Explanation};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::causes::{Causes, Defect, Explanation};
+use bench_evidence::options::engine::EngineKind;
 
 use super::examples::models::{Model, go_node, measure, with_lost_values};
 use super::examples::rows::{ExampleSweep, Measure};

@@ -31,9 +31,9 @@ use std::path::PathBuf;
 use anyhow::bail;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Grid, Limits, RunSpec, SweepSpec};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::value::ParameterValue;
 use bench_harness::plural::count;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::ParameterValue;
 
 pub use self::budget::{Budget, TimeBudget};
 pub use self::proposal::assess_check;

@@ -39,7 +39,7 @@ use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::distribution::t_quantile;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::least_squares::CONFIDENCE;
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::advice::Assessed;

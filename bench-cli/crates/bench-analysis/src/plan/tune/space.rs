@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use bench_data::spec::sample::{coordinates, sample};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::list::Choice;
-use bench_runner::options::value::{Number, ParameterValue};
-use bench_runner::spacing::evenly_spaced;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::value::{Number, ParameterValue};
+use bench_evidence::spacing::evenly_spaced;
 
 use crate::plan::timeout_step;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
-use bench_runner::judge::has_healthy_network;
+use bench_evidence::judge::has_healthy_network;
 
 use super::{Cause, LateValues, has_longer_timeout};
 use crate::lateness::{MachineEffect, machine_effect};

@@ -18,8 +18,8 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::distribution::t_quantile;
 use bench_data::stats::groups::Groups;
-use bench_runner::judge::has_healthy_network;
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::judge::has_healthy_network;
+use bench_evidence::options::durations::milliseconds;
 
 pub use self::clean_runs::{CLEAN_RUNS, CleanRuns};
 use super::CLEAR_MISS;
@@ -364,7 +364,7 @@ mod tests {
     use std::time::Duration;
 
     use bench_data::examples::{example, with_latencies};
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
     use crate::conclusions::Grade;

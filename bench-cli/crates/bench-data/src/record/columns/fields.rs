@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::shell;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::shell;
 use node::StrategyKind;
 
 use super::{Access, Column, TIME};

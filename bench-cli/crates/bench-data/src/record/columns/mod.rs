@@ -7,10 +7,10 @@ mod fields;
 
 use std::sync::LazyLock;
 
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::setting_table::{SettingDef, ValueKind};
+use bench_evidence::options::value::ParameterValue;
 use bench_harness::settings::Settings;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::setting_table::{SettingDef, ValueKind};
-use bench_runner::options::value::ParameterValue;
 
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
@@ -138,7 +138,7 @@ fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
         }
         ParameterValue::Number(number) => Cell::Number(number.get()),
         ParameterValue::Duration(duration) if setting.kind == ValueKind::Seconds => {
-            Cell::Number(bench_runner::options::durations::seconds(duration))
+            Cell::Number(bench_evidence::options::durations::seconds(duration))
         }
         ParameterValue::Duration(duration) => Cell::Count(duration.as_millis() as u64),
         ParameterValue::Word(word) => Cell::Text(word),

@@ -1,6 +1,6 @@
 use std::fs;
 
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 use jiff::Timestamp;
 
 use super::*;

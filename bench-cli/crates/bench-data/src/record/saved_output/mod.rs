@@ -14,10 +14,10 @@ mod whole_log;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use bench_evidence::store::invocation::{COMMAND_HEADING, StoredCommand};
+use bench_evidence::store::maelstrom_log;
+use bench_evidence::text;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::store::invocation::{COMMAND_HEADING, StoredCommand};
-use bench_runner::store::maelstrom_log;
-use bench_runner::text;
 
 use self::lines::LineNumbers;
 pub use self::whole_log::StoreFiles;

@@ -1,7 +1,7 @@
 use std::fs;
 use std::path::Path;
 
-use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
+use bench_evidence::routes::{Cost, MessageUses, Routes, Slowest};
 
 use crate::examples::example;
 use crate::record::details::{self, SideTables};

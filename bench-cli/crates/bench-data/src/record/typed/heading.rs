@@ -1,6 +1,6 @@
 //! Recognises what a column holds from the words of its heading.
 
-use bench_runner::options::setting_table::SettingDef;
+use bench_evidence::options::setting_table::SettingDef;
 
 use super::number::unit_in_ms;
 use crate::record::Quantile;

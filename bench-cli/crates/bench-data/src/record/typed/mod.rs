@@ -26,9 +26,9 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::text;
 use bench_harness::plural::count;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::text;
 
 use self::columns::{Chosen, Column};
 use self::grid::Row;

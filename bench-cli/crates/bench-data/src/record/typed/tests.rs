@@ -1,4 +1,4 @@
-use bench_runner::options::durations::milliseconds;
+use bench_evidence::options::durations::milliseconds;
 
 use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bench_runner::options::durations::milliseconds;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::durations::milliseconds;
+use bench_evidence::options::value::ParameterValue;
 
 use super::columns::Column;
 use super::grid::Row;

@@ -19,9 +19,9 @@ mod table;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::list::Choice;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::value_list::ValueList;
 
 pub use self::inheritance::Inheritance;
 pub use self::naming::NodeNotNamed;

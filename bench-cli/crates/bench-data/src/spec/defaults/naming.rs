@@ -3,9 +3,9 @@
 //! A program is always named with `--bin`. Whatever else decides which code runs (the source, its build command, the
 //! node's arguments and environment, and the words that fill their placeholders) is kept only if it has been typed on this machine.
 
-use bench_runner::options::shell;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::shell;
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::options::value_list::ValueList;
 
 use super::stored_flag::{StoredFlag, is_passed_to};
 use super::{StoredDefaults, TypedCommand, read_values};

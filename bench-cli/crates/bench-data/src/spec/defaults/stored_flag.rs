@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::options::shell;
+use bench_evidence::options::value_list::ValueList;
 use bench_harness::settings::Settings;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::list::Choice;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::shell;
-use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::are_default_timeouts;

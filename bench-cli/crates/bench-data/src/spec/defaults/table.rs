@@ -10,8 +10,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::setting_table::SettingDef;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::setting_table::SettingDef;
 
 use super::are_default_timeouts;
 use super::stored_flag::{StoredFlag, is_default_setting, is_none, is_passed_to, user_parameters};

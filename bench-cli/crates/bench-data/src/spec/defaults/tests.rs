@@ -43,7 +43,7 @@ fn resume(stored: &StoredDefaults, command: &str) -> Description {
 
 fn missing_flags(stored: &StoredDefaults, command: &str) -> String {
     let result = stored.complete(&typed(command), &CodeChange::default());
-    bench_runner::options::shell::join(&result.unwrap_err().flags)
+    bench_evidence::options::shell::join(&result.unwrap_err().flags)
 }
 
 fn values<'a>(description: &'a Description, name: &str) -> Option<&'a str> {

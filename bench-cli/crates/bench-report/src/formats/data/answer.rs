@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Grade, Reason};
 use bench_data::record::Metric;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::value::ParameterValue;
 use serde::Serialize;
 
 /// Tells our file from one that a user's script has written, which may have the same keys.

@@ -12,7 +12,7 @@ use bench_data::record::{Measured, Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_data::spec::names::distinct;
 use bench_data::stats::median::Spread;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 use serde::Serialize;
 
 /// The end of the name of the entry that every configuration has.
@@ -130,7 +130,7 @@ mod tests {
     use bench_analysis::{View, conclude};
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

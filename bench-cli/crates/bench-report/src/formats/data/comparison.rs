@@ -89,7 +89,7 @@ impl Overview<'_> {
         }
         let text = serde_json::to_string_pretty(&all)
             .context("the differences cannot be written as JSON")?;
-        Ok(bench_runner::output::terminal::with_unicode_escapes(&text) + "\n")
+        Ok(bench_evidence::output::terminal::with_unicode_escapes(&text) + "\n")
     }
 }
 

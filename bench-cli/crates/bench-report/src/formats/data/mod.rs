@@ -178,7 +178,7 @@ pub(super) fn csv<N: AsRef<[u8]>>(
 mod tests {
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
     use crate::testing::summary_csv as summary;

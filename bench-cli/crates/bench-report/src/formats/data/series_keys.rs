@@ -76,7 +76,7 @@ mod tests {
 
     use bench_data::examples::example;
     use bench_data::spec::Parameter;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
 
     use super::*;
 

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use bench_analysis::Conclusions;
-use bench_runner::options::command_line::Reader;
-use bench_runner::output::html;
-use bench_runner::output::html::prose;
+use bench_evidence::options::command_line::Reader;
+use bench_evidence::output::html;
+use bench_evidence::output::html::prose;
 use maud::{Html, html};
 
 use super::location::{Location, where_to_run};

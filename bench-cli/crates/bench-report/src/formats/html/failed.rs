@@ -3,8 +3,8 @@
 use bench_analysis::Conclusions;
 use bench_analysis::warning::Subject;
 use bench_data::record::RunRecord;
-use bench_runner::output::html;
-use bench_runner::output::html::prose;
+use bench_evidence::output::html;
+use bench_evidence::output::html::prose;
 use maud::{Html, html};
 
 use super::runs;

@@ -1,6 +1,6 @@
 //! Plots as HTML figures.
 
-use bench_runner::output::html::file_link;
+use bench_evidence::output::html::file_link;
 use maud::{Html, html};
 
 use crate::Picture;

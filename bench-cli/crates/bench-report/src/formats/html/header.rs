@@ -8,9 +8,9 @@ use bench_analysis::{Conclusions, Series, SweepRuns, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::Parameter;
 use bench_data::spec::names::{distinct, first_names};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::output::html::{join, prose};
 use bench_harness::plural::count;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::html::{join, prose};
 use maud::{Html, html};
 
 use crate::SweepReport;

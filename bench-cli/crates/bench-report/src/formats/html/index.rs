@@ -2,9 +2,9 @@
 
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::{RunsLeft, Tally};
+use bench_evidence::output::html;
+use bench_evidence::store::verdict::{StoredOutcome, StoredVerdict};
 use bench_harness::plural::count;
-use bench_runner::output::html;
-use bench_runner::store::verdict::{StoredOutcome, StoredVerdict};
 use jiff::civil::DateTime;
 use maud::{Html, html};
 

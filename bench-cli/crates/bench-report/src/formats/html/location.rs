@@ -4,7 +4,7 @@
 use std::path::{Component, Path};
 
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::relative;
+use bench_evidence::listing::relative;
 use maud::{Html, html};
 
 /// The default parent of a sweep's folder.

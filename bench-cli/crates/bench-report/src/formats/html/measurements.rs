@@ -1,8 +1,8 @@
 //! The tables of medians and fitted lines in `report.html`.
 
 use bench_analysis::Conclusions;
-use bench_runner::output::html;
-use bench_runner::output::html::prose;
+use bench_evidence::output::html;
+use bench_evidence::output::html::prose;
 use maud::{Html, html};
 
 use crate::tables::{self, Part};

@@ -1,7 +1,7 @@
 //! `report.html`: the report of a sweep as one self-contained file, which can be mailed or printed.
 
 use bench_analysis::Conclusions;
-use bench_runner::output::html;
+use bench_evidence::output::html;
 use maud::{Html, html};
 
 use super::plots::{self, Plots};
@@ -125,9 +125,9 @@ mod tests {
     use bench_data::examples::{example, failed, of_program, with_nodes};
     use bench_data::record::{RunRecord, Status};
     use bench_data::spec::{Limits, SweepSpec};
-    use bench_runner::options::command_line::Reader;
-    use bench_runner::options::engine::EngineKind;
-    use bench_runner::output::html::prose;
+    use bench_evidence::options::command_line::Reader;
+    use bench_evidence::options::engine::EngineKind;
+    use bench_evidence::output::html::prose;
     use node::StrategyKind;
 
     use super::plots::MAX_PLOT_BYTES;

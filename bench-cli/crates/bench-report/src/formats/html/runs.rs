@@ -6,12 +6,12 @@ use bench_data::record::columns::Cell;
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::record::{RunRecord, columns};
 use bench_data::spec::Names;
+use bench_evidence::explain::EXPLANATION_FILE;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::output::html;
+use bench_evidence::page::FILE;
+use bench_evidence::spacing::evenly_spaced;
 use bench_harness::plural::count;
-use bench_runner::explain::EXPLANATION_FILE;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::html;
-use bench_runner::page::FILE;
-use bench_runner::spacing::evenly_spaced;
 use maud::{Html, html};
 
 /// The first columns, which are shown even if all runs have the same value.

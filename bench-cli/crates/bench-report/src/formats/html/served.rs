@@ -1,6 +1,6 @@
 //! Adapts stored pages to `serve`, which knows what a file cannot: whether its command is running, and where its links lead.
 
-use bench_runner::output::html;
+use bench_evidence::output::html;
 use maud::{Html, html};
 
 use super::header::RUNNING;

@@ -6,9 +6,9 @@ use bench_analysis::{SweepRuns, names};
 use bench_data::record::{RunRecord, columns};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{Parameter, SweepSpec};
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::output::html;
 use bench_harness::plural::count;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::output::html;
 use maud::{Html, html};
 
 use super::header::typical_runs;

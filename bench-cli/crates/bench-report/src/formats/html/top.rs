@@ -1,8 +1,8 @@
 //! The top of `report.html`: the result and the fitted lines, next to their plot.
 
 use bench_analysis::Conclusions;
-use bench_runner::output::html;
-use bench_runner::output::html::prose;
+use bench_evidence::output::html;
+use bench_evidence::output::html::prose;
 use maud::{Html, html};
 
 use super::figure;

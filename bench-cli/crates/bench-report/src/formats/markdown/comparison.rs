@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use bench_analysis::advice::describe::describe;
 use bench_analysis::conclusions::combined::Combined;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use super::escape;
 use crate::plot::Selection;

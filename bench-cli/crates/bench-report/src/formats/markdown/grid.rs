@@ -2,7 +2,7 @@
 
 use bench_data::record::Metric;
 use bench_data::spec::names::distinct;
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use super::{escape, table};
 use crate::formats::terminal::fits;

@@ -7,7 +7,7 @@ pub mod confirmation;
 pub mod grid;
 pub mod summary;
 
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use crate::sentences::slope_remark::SlopeRemark;
 

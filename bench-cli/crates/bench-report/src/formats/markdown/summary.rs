@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use bench_analysis::{Conclusions, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::names::distinct;
-use bench_runner::output::html;
+use bench_evidence::output::html;
 
 use super::{escape, list, table};
 use crate::formats::html::runs;

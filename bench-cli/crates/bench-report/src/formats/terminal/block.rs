@@ -2,9 +2,9 @@
 
 use super::WIDEST;
 use bench_analysis::Conclusions;
-use bench_runner::output::sheet::Sheet;
-use bench_runner::output::terminal::plain;
-use bench_runner::output::wrap;
+use bench_evidence::output::sheet::Sheet;
+use bench_evidence::output::terminal::plain;
+use bench_evidence::output::wrap;
 
 use crate::block::{BlockPart, Ending, Step};
 

@@ -1,6 +1,6 @@
 //! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
 
-use bench_runner::output::sheet::Sheet;
+use bench_evidence::output::sheet::Sheet;
 
 use crate::plot::MetricSelection;
 use crate::tables::medians::{CORRECT, TOP_NODE_SHARE};

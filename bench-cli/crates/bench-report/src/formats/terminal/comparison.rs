@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use bench_analysis::advice::Assessed;
 use bench_analysis::conclusions::best_timeouts::BestTimeouts;
 use bench_analysis::conclusions::ranking::Ranking;
-use bench_runner::output::sheet::Sheet;
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::output::sheet::Sheet;
+use bench_evidence::output::wrap::wrapped;
 
 use super::WIDEST;
 use crate::sentences::standings::Overview;

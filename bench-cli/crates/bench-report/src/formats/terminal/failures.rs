@@ -5,9 +5,9 @@ use std::path::Path;
 
 use bench_analysis::Conclusions;
 use bench_data::record::csv_file::CSV_FILE;
+use bench_evidence::options::command_line::{CommandLine, Reader};
+use bench_evidence::output::wrap::wrapped;
 use bench_harness::plural::count;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::output::wrap::wrapped;
 
 use crate::sentences::failures::{self, Section};
 

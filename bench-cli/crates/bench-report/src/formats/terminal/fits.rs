@@ -6,8 +6,8 @@ use bench_analysis::runs::NodeVariant;
 use bench_analysis::{Fit, Series};
 use bench_data::record::Metric;
 use bench_data::spec::names::distinct;
-use bench_runner::output::sheet::Sheet;
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::output::sheet::Sheet;
+use bench_evidence::output::wrap::wrapped;
 
 use super::columns;
 use crate::plot::selection::ShownSeries;

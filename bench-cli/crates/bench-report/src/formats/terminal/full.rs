@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bench_analysis::Conclusions;
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::output::wrap::wrapped;
 
 use super::failures::{self, FailureDetail};
 use crate::tables::{self, Part};

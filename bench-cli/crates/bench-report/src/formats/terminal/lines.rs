@@ -6,8 +6,8 @@ use bench_analysis::Series;
 use bench_analysis::compare::pairs;
 use bench_analysis::conclusions::combined::Combined;
 use bench_data::record::Metric;
-use bench_runner::output::sheet::Sheet;
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::output::sheet::Sheet;
+use bench_evidence::output::wrap::wrapped;
 
 use crate::plot::Selection;
 use crate::tables::cells::axis_title;

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use bench_analysis::parity::{MedianRatio, Parity};
 use bench_analysis::{SweepRuns, View, Warning, conclude};
 use bench_data::record::RunRecord;
-use bench_runner::output::sheet::Sheet;
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::output::sheet::Sheet;
+use bench_evidence::output::wrap::wrapped;
 use node::StrategyKind;
 
 use crate::tables::cells;

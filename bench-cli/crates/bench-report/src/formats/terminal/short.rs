@@ -10,7 +10,7 @@ use bench_analysis::warning::Subject;
 use bench_analysis::{Conclusions, Warning};
 use bench_data::spec::SweepSpec;
 use bench_data::stats::median::Spread;
-use bench_runner::output::wrap::wrapped;
+use bench_evidence::output::wrap::wrapped;
 
 use super::failures::{self, FailureDetail};
 use super::fits;
@@ -264,7 +264,7 @@ mod tests {
     use bench_data::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
     use bench_data::record::{RunRecord, Status};
     use bench_data::spec::Limits;
-    use bench_runner::options::value::ParameterValue;
+    use bench_evidence::options::value::ParameterValue;
     use node::StrategyKind;
 
     use super::*;

@@ -4,7 +4,7 @@
 use bench_analysis::Series;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::median::Spread;
-use bench_runner::spacing::evenly_spaced;
+use bench_evidence::spacing::evenly_spaced;
 
 use super::{FrontierPanel, place};
 use crate::plot::canvas::RADIUS;

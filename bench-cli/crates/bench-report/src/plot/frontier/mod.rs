@@ -447,8 +447,8 @@ fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
 mod tests {
     use bench_data::examples::{example, failed, with_loss, with_nodes, with_partitions};
     use bench_data::record::{RunRecord, Status};
+    use bench_evidence::challenge::RunLimits;
     use bench_harness::settings::LatencyDistribution;
-    use bench_runner::challenge::RunLimits;
 
     use super::*;
     use crate::plot::MetricSelection;

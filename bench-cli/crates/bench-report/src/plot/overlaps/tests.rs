@@ -7,7 +7,7 @@ use bench_analysis::{SweepRuns, View};
 use bench_data::examples::with_bytes;
 use bench_data::record::{Metric, RunRecord, StableLatencies};
 use bench_data::spec::{Limits, Node};
-use bench_runner::challenge::RunLimits;
+use bench_evidence::challenge::RunLimits;
 use proptest::collection::vec;
 use proptest::prelude::*;
 

@@ -9,7 +9,7 @@ use bench_analysis::Series;
 use bench_analysis::conclusions::Curve;
 use bench_data::record::Metric;
 use bench_data::spec::names::first_names;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 
 use self::estimates::{Coefficient, Estimate, Estimates};
 use super::PlotInput;

@@ -14,9 +14,9 @@ use std::path::Path;
 use std::thread;
 
 use bench_data::record::Quantile;
+use bench_evidence::staleness::Staleness;
 use bench_harness::checker::set_full::quantile;
 use bench_harness::history::{Function, History, OpType};
-use bench_runner::staleness::Staleness;
 
 use self::chart::TimeCurve;
 use self::operations::{TimedOperation, Timeline};

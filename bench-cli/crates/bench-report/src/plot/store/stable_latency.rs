@@ -1,6 +1,6 @@
 //! Each value's stable latency against the time of its broadcast, with the faults shaded.
 
-use bench_runner::staleness::Staleness;
+use bench_evidence::staleness::Staleness;
 
 use super::operations::FAULTS;
 use crate::plot::axes::{self, Axes, Axis};

@@ -7,7 +7,7 @@ use bench_analysis::plan::examples::models::{LateNode, Model, go_node, measure, 
 use bench_analysis::plan::examples::rows::ExampleSweep;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::Metric;
-use bench_runner::options::command_line::Reader;
+use bench_evidence::options::command_line::Reader;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 

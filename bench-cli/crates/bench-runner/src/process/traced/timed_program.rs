@@ -93,7 +93,7 @@ pub(crate) struct Start {
     /// Whether to count the program's outputs, as a crash point requires.
     pub(crate) counts_outputs: bool,
     pub(crate) has_stalls: bool,
-    /// See [`crate::options::jit`].
+    /// See [`bench_evidence::options::jit`].
     pub(crate) wants_quick_jit: bool,
     pub(crate) stall_log: StallLog,
     pub(crate) coverage: Option<Coverage>,

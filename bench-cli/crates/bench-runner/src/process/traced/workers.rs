@@ -14,12 +14,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 
+use bench_evidence::parallel;
 use rustc_hash::FxBuildHasher;
 use simtime::{Schedule, SimulationError};
 
 use super::affinity::{self, Core, Pinned};
 use super::timed_program::{Activity, Start, TimedProgram};
-use crate::parallel;
 use crate::process::orphans;
 
 /// The relative number of programs assigned to the driver's thread and to each other thread. The driver's

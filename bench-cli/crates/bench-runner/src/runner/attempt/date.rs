@@ -1,12 +1,12 @@
 //! Decides whether the simulated date made a node crash at its start, as it does if the node's IDs count from a later day.
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::start_date::StartDate;
 use bench_harness::history::History;
 
 use super::NodeRecord;
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::options::engine::ClockKind;
-use crate::options::start_date::StartDate;
 use crate::runner::RunControl;
 use crate::runner::short_run::{EarlyEnd, ShortRun, ShortRunInterrupted};
 

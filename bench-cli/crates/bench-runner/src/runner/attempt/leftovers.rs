@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::time::Duration;
 
+use bench_evidence::config::{DATA_VARIABLE, TestConfig};
+use bench_evidence::options::engine::ClockKind;
 use simtime::PathUse;
 
 use super::Testbed;
-use crate::config::{DATA_VARIABLE, TestConfig};
-use crate::options::engine::ClockKind;
 use crate::program::is_in_runtime_cache;
 use crate::runner::used_files::UsedFiles;
 

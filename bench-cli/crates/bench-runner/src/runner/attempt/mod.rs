@@ -16,15 +16,15 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::SystemTime;
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::store::Store;
+use bench_evidence::store::log::Log;
 use simtime::{Machine, Schedule, Shortcut};
 
-use crate::config::TestConfig;
-use crate::options::engine::ClockKind;
-use crate::options::node::NodeCommand;
-use crate::options::start_date::StartDate;
 use crate::program::directory::WorkingDirectory;
-use crate::store::Store;
-use crate::store::log::Log;
 
 pub(super) use self::date::blame as blame_date;
 pub use self::wrapper::FirstStart;

@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::judge::{Cause, Findings};
 use bench_harness::history::History;
 
 use super::Testbed;
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::judge::{Cause, Findings};
 use crate::runner::RunControl;
 use crate::runner::short_run::ShortRun;
 

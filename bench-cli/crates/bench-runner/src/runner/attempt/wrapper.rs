@@ -8,11 +8,12 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use bench_evidence::config::{DATA_VARIABLE, TestConfig};
+use bench_evidence::error::RunError;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+
 use super::NodeRecord;
-use crate::config::{DATA_VARIABLE, TestConfig};
-use crate::error::RunError;
-use crate::options::engine::ClockKind;
-use crate::options::node::NodeCommand;
 use crate::process::orphans;
 use crate::program::{is_native, on_path};
 use crate::runner::RunControl;

@@ -1,15 +1,15 @@
 //! Delivers messages to nodes and services.
 
+use bench_evidence::error::RunError;
+use bench_evidence::wire::message;
+use bench_evidence::wire::names::AddressBook;
+use bench_evidence::wire::protocol_error::shortened;
 use bench_harness::address::Address;
 use bench_harness::network::Delivery;
 use bench_harness::services::Served;
 use node::Time;
 
 use super::Driver;
-use crate::error::RunError;
-use crate::wire::message;
-use crate::wire::names::AddressBook;
-use crate::wire::protocol_error::shortened;
 
 /// Deliveries to a node are paused when it has more than this many unread bytes of input.
 const MAX_UNREAD_BYTES: usize = 1 << 20;

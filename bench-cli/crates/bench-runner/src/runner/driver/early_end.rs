@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use bench_evidence::error::RunError;
+use bench_evidence::measure::budget::MIN_MESSAGES;
+use bench_evidence::measure::message_storm::most_per_operation;
 use bench_harness::address::NodeId;
 use bench_harness::history::OpType;
 use bench_harness::run::RunPhase;
 use node::Time;
 
 use super::Driver;
-use crate::error::RunError;
-use crate::runner::budget::MIN_MESSAGES;
-use crate::runner::message_storm::most_per_operation;
 
 /// A build that takes longer is given up.
 const MAX_BUILD: Duration = Duration::from_mins(10);

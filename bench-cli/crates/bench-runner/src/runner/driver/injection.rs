@@ -1,12 +1,13 @@
 //! The faults that only the tracer can inject: crash points, stalls and clock jumps.
 
+use bench_evidence::error::RunError;
 use bench_harness::address::NodeId;
 use bench_harness::run::RunPhase;
 use bench_harness::schedule::{PlanOption, PlannedStall};
 use simtime::Stall;
 
 use super::Driver;
-use crate::error::RunError;
+use crate::failure::simulation_error;
 use crate::process::traced::SimulatedProcess;
 use crate::runner::control::Injections;
 
@@ -142,7 +143,7 @@ impl Driver<'_> {
         let Some(process) = self.nodes.simulated(node) else {
             return Ok(());
         };
-        action(process).map_err(|error| RunError::of_node(self.names.of(node), error))
+        action(process).map_err(|error| simulation_error(self.names.of(node), error))
     }
 
     /// Returns the simulated time at which the history's clock started, in nanoseconds.

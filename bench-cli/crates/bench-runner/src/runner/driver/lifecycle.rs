@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use bench_evidence::error::RunError;
+use bench_evidence::store::termination;
 use bench_harness::address::NodeId;
 use bench_harness::run::{ProcessAction, SetupError};
 use bench_harness::schedule::PlanOption;
@@ -9,11 +11,10 @@ use node::Time;
 use rustix::process::Signal;
 
 use super::Driver;
-use crate::error::RunError;
+use crate::failure::simulation_error;
 use crate::process::traced::Start;
 use crate::process::{Host, NodeProcess};
 use crate::runner::clock::Clock;
-use crate::store::termination;
 
 impl Driver<'_> {
     /// Starts a node's process, which begins to run at `at` in simulated time.
@@ -117,7 +118,7 @@ impl Driver<'_> {
 
     fn signal(&mut self, now: Time, node: NodeId, signal: Signal) -> Result<(), RunError> {
         let sent = self.nodes.process(node).signal(now, signal);
-        sent.map_err(|error| RunError::of_node(self.names.of(node), error))
+        sent.map_err(|error| simulation_error(self.names.of(node), error))
     }
 
     /// Kills all nodes, and cancels any work that they were doing ahead of the simulated clock.

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use bench_evidence::error::RunError;
+use bench_evidence::wire::protocol_error::ProtocolError;
 use bench_harness::run::Unanswered;
 use bench_harness::schedule::FaultAction;
 use node::Time;
 
 use super::Driver;
-use crate::error::RunError;
 use crate::runner::clock::Clock;
-use crate::wire::protocol_error::ProtocolError;
 
 /// How long nodes may always take to answer anything. Clients wait for 5 s.
 const MIN_PATIENCE: Duration = Duration::from_secs(60);

@@ -3,6 +3,8 @@
 //! The later a node begins, the more messages it handles in a row. So it begins when its first work is due, or a
 //! little earlier if other threads can do that meanwhile.
 
+use bench_evidence::wire::message;
+use bench_evidence::wire::names::AddressBook;
 use bench_harness::address::NodeId;
 use bench_harness::run::RunPhase;
 use bench_harness::settings::Fault;
@@ -10,8 +12,6 @@ use node::Time;
 use simtime::Shortcut;
 
 use super::Driver;
-use crate::wire::message;
-use crate::wire::names::AddressBook;
 
 /// This many times per latency, other threads get the work that is due within two such intervals.
 const HEAD_STARTS: u32 = 6;

@@ -20,6 +20,20 @@ use std::io;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use bench_evidence::config::TestConfig;
+use bench_evidence::error::RunError;
+use bench_evidence::explain::silence::{self, Silence};
+use bench_evidence::measure::budget::{self, MessageCount, RunEnd};
+use bench_evidence::measure::early_count;
+use bench_evidence::measure::lateness::Lateness;
+use bench_evidence::measure::message_storm;
+use bench_evidence::output_tail::OutputTail;
+use bench_evidence::store::Store;
+use bench_evidence::store::journal::Journal;
+use bench_evidence::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
+use bench_evidence::wire::breach::Breach;
+use bench_evidence::wire::message::Body;
+use bench_evidence::wire::names::AddressBook;
 use bench_harness::address::NodeId;
 use bench_harness::launch;
 use bench_harness::network::counts::MessageCounts;
@@ -36,29 +50,17 @@ pub use self::early_end::EarlyEnd;
 pub(super) use self::liveness::Liveness;
 pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
-use super::budget::{self, MessageCount, RunEnd};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
-use super::early_count;
 use super::flood::FloodGuard;
 use super::forwarding::ForwardingGuard;
 use super::growth::GrowthGuard;
 use super::hold;
-use super::lateness::Lateness;
-use super::message_storm;
 use super::nodes::Nodes;
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::explain::silence::{self, Silence};
-use crate::output_tail::OutputTail;
+use crate::failure::launch_error;
 use crate::process::traced::{SimulatedProcess, StallLog};
+use crate::runner::sweep_link;
 use crate::signals::CaughtSignals;
-use crate::store::Store;
-use crate::store::journal::Journal;
-use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
-use crate::wire::breach::Breach;
-use crate::wire::message::Body;
-use crate::wire::names::AddressBook;
 
 /// Everything that the driver records about a completed run, apart from the history.
 #[derive(Debug)]
@@ -98,7 +100,7 @@ pub(super) fn drive(
     if let Some(plan) = &control.plan {
         driver.run.set_plan(Plan::clone(plan));
     }
-    driver.max_messages = budget::max_messages(&spec.directory, control);
+    driver.max_messages = sweep_link::max_messages(&spec.directory, control);
     if spec.directory.join(budget::ALL_CORES_FILE).exists() {
         driver.nodes.workers().use_all_cores();
     }
@@ -118,7 +120,7 @@ pub(super) fn drive(
     let cpu = cpu_time().saturating_sub(cpu);
     if crate::signals::has_arrived() {
         let messages = driver.run.message_counts().servers.sent;
-        budget::report_interruption(&spec.directory, messages, driver.run.history());
+        sweep_link::report_interruption(&spec.directory, messages, driver.run.history());
     }
     if driver.max_messages.is_some()
         || driver.message_count.has_ended_early() && crate::process::orphans::is_marked()
@@ -240,10 +242,8 @@ impl<'a> Driver<'a> {
         testbed: &'a Testbed,
     ) -> Result<Driver<'a>, RunError> {
         let count = spec.names.len();
-        let bin = std::fs::canonicalize(&spec.node.bin).map_err(|error| RunError::Launch {
-            bin: spec.node.bin.clone(),
-            error,
-        })?;
+        let bin = std::fs::canonicalize(&spec.node.bin)
+            .map_err(|error| launch_error(&spec.node.bin, error))?;
         let mut run = Run::new(spec.settings.clone(), spec.names.clone(), spec.seed);
         run.enable_lookahead();
         if let Some(max) = spec.max_operations {

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
+use bench_evidence::error::RunError;
+use bench_evidence::explain::failures::was_stopped;
+use bench_evidence::measure::message_storm;
+use bench_evidence::wire::breach::Breach;
+use bench_evidence::wire::message;
+use bench_evidence::wire::protocol_error::{ProtocolError, shortened};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::payload::Payload as _;
 use bench_harness::run::{RunPhase, Undeliverable};
 use node::Time;
 
 use super::Driver;
-use crate::error::RunError;
-use crate::explain::failures::was_stopped;
 use crate::process::MAX_LINE_BYTES;
 use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
 use crate::runner::clock::Clock;
-use crate::runner::message_storm;
-use crate::wire::breach::Breach;
-use crate::wire::message;
-use crate::wire::protocol_error::{ProtocolError, shortened};
 
 /// Under Maelstrom, a second `init_ok` races with the closing of its client. One that follows within this time is
 /// taken to win.

@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_evidence::config::DATA_VARIABLE;
+use bench_evidence::error::{RunError, with_path};
+use bench_evidence::judge::{Cause, Finding};
 use bench_harness::address::NodeId;
 use bench_harness::plural::count;
 use simtime::{LostChange, Unreachable};
 
 use super::Driver;
-use crate::config::DATA_VARIABLE;
-use crate::error::{RunError, with_path};
-use crate::judge::{Cause, Finding};
 use crate::program::is_in_runtime_cache;
 use crate::runner::clock::Clock;
 

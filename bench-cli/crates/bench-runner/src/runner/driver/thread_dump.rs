@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use bench_evidence::explain::silence::Silence;
+use bench_evidence::output_tail::{OutputTail, Thread};
 use bench_harness::address::NodeId;
 use rustix::process::Signal;
 
 use super::Driver;
-use crate::explain::silence::Silence;
-use crate::output_tail::OutputTail;
 
 /// The maximum number of nodes to request a thread dump from. All nodes run the same program, so further
 /// dumps would repeat the same stacks.
@@ -29,7 +29,8 @@ impl Driver<'_> {
                 if let Some(Err(error)) = &stacks {
                     log::debug!("the stacks of node {} are not read: {error}", node.index());
                 }
-                tails[node.index()].stacks = stacks.and_then(Result::ok).unwrap_or_default();
+                let stacks = stacks.and_then(Result::ok).unwrap_or_default();
+                tails[node.index()].stacks = stacks.into_iter().map(native_thread).collect();
                 tails[node.index()].thread_dump = self.thread_dump(node);
             }
         }
@@ -65,4 +66,10 @@ impl Driver<'_> {
         }
         lines
     }
+}
+
+fn native_thread(stack: simtime::Stack) -> Thread {
+    let lines = stack.lines.iter();
+    let locations = lines.map(|(path, line)| format!("{}:{line}", path.display()));
+    (stack.call, locations.collect())
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 use serde::Deserialize;
 
 use crate::Trust;

@@ -8,8 +8,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_runner::listing;
-use bench_runner::options::shell;
+use bench_evidence::listing;
+use bench_evidence::options::shell;
 
 use self::imports::Modules;
 use self::installed::Installed;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, bail, ensure};
-use bench_runner::options::usage::UsageError;
+use bench_evidence::options::usage::UsageError;
 use bench_runner::program::{is_executable, on_path};
 
 use crate::shown;

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use bench_evidence::options::command_line::CommandLine;
+use bench_evidence::options::usage::setting_flags;
 use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::run::SetupError;
 use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
     Settings, Topology,
 };
-use bench_runner::options::command_line::CommandLine;
-use bench_runner::options::usage::setting_flags;
 use node::StrategyKind;
 
 use crate::engine::in_process::{InProcessRun, SimulatedRun, Storage};

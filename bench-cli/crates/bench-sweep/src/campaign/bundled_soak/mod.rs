@@ -10,8 +10,8 @@ mod verdict;
 
 use std::ops::Range;
 
-use bench_runner::parallel::in_parallel;
-use bench_runner::shrink;
+use bench_evidence::parallel::in_parallel;
+use bench_evidence::shrink;
 pub use case::Case;
 use node::StrategyKind;
 pub use verdict::{CaseFailure, Passed};
@@ -64,9 +64,9 @@ fn is_same_kind(one: &CaseFailure, other: &CaseFailure) -> bool {
 mod tests {
     use std::time::Duration;
 
+    use bench_evidence::options::command_line::Reader;
     use bench_harness::history::{Function, History, Op, OpValue};
     use bench_harness::settings::{Fault, Faults, MessageFaults, Nemesis, Settings};
-    use bench_runner::options::command_line::Reader;
 
     use super::*;
     use crate::engine::in_process::Storage;

@@ -3,11 +3,11 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
+use bench_evidence::judge::{Circumstance, Evidence, Findings, Policy, judge};
 use bench_harness::checker;
 use bench_harness::plural::{count, were};
 use bench_harness::settings::Fault;
 use bench_harness::workload::topology::neighbours;
-use bench_runner::judge::{Circumstance, Evidence, Findings, Policy, judge};
 use node::{StrategyKind, Value};
 use rustc_hash::FxHashSet;
 

@@ -5,7 +5,7 @@ use std::path::{Component, Path};
 use std::time::Duration;
 
 use bench_data::spec::{Node, RunSpec};
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_evidence::options::durations::{DefaultUnit, parse_duration};
 
 /// Returns the name of the argument that is the batch timeout, and its value in each run. That is the only duration
 /// that varies, or the only one at all if no other number varies. Returns `None` if it would be a guess.

@@ -19,7 +19,7 @@ pub fn is_import(folder: &Path) -> bool {
     }
 
     // Every release has written its version into the rows that it measured, but a user may have cut that column.
-    let has_version_column = bench_runner::text::read_lossy(&folder.join(CSV_FILE))
+    let has_version_column = bench_evidence::text::read_lossy(&folder.join(CSV_FILE))
         .is_ok_and(|text| Table::find(&text, &["bench_version"]).is_ok());
     has_version_column
         && StoredSweep::read(folder)

@@ -18,13 +18,13 @@ use bench_data::record::{
     Measured, RunOutcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
 };
 use bench_data::spec::{Node, RunSpec};
+use bench_evidence::listing;
+use bench_evidence::options::batcher;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::output::private::for_sharing;
+use bench_evidence::store::invocation::StoredCommand;
 use bench_harness::history;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::listing;
-use bench_runner::options::batcher;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::private::for_sharing;
-use bench_runner::store::invocation::StoredCommand;
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;

@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_runner::options::secrets;
-use bench_runner::quote::without_colours;
+use bench_evidence::options::secrets;
+use bench_evidence::quote::without_colours;
 
 /// An error reported by a Slurm command.
 #[derive(Debug, thiserror::Error)]

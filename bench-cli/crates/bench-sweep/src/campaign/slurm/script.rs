@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use bench_data::spec::file::SPEC_FILE;
-use bench_runner::options::shell;
+use bench_evidence::options::shell;
 
 use super::SlurmPaths;
 

@@ -2,12 +2,12 @@
 
 use anyhow::ensure;
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
+use bench_evidence::config::ensure_valid_settings;
+use bench_evidence::options::durations::{DefaultUnit, parse_duration};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::usage::UsageError;
 use bench_harness::settings::Faults;
-use bench_runner::config::ensure_valid_settings;
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::list::Choice;
-use bench_runner::options::usage::UsageError;
 use bench_runner::runner::probe::{self, FirstStart};
 
 use super::{Existing, Keep, Options};

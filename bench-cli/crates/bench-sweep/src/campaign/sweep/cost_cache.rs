@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
-use bench_runner::copies;
+use bench_evidence::copies;
 use siphasher::sip::SipHasher13;
 
 use super::scheduler::{KnownCost, Pacing};
@@ -42,7 +42,7 @@ impl CostCache {
 
         let machine = (
             rustix::system::uname().nodename().to_owned(),
-            bench_runner::parallel::cores(),
+            bench_evidence::parallel::cores(),
         );
         let node = (program, &spec.args, &spec.env, spec.has_batcher, parameters);
         let mut set_up = SipHasher13::new();

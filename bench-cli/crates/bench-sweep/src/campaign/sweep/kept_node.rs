@@ -8,12 +8,12 @@ use bench_data::spec::description::Build;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{FitRange, Node, RunSpec, SweepSpec};
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::options::value::ParameterValue;
+use bench_evidence::options::value_list::ValueList;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::start_date::StartDate;
-use bench_runner::options::value::ParameterValue;
-use bench_runner::options::value_list::ValueList;
-use bench_source::{BuildProfile, Source, Trust, WantedNode};
+use bench_source::{BuildProfile, Source, Trust, Vary, WantedNode};
 
 use super::observed_node::Observed;
 use crate::engine::programs::Programs;
@@ -125,7 +125,9 @@ impl KeptNode {
             .iter_mut()
             .for_each(|vary| TIMER.clone_into(&mut vary.parameter));
         let mut batched = spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))?;
-        batched.source = build.recipe(path).map(|recipe| recipe.flags(&varied));
+        batched.source = build
+            .recipe(path)
+            .map(|recipe| Vary::flags(recipe, &varied));
         Ok(Some(batched))
     }
 

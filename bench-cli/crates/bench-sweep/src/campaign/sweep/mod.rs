@@ -34,8 +34,8 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use bench_data::record::RunRecord;
 use bench_data::spec::{MAX_RUNS, Names, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::start_date::StartDate;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::start_date::StartDate;
 
 pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
@@ -182,7 +182,7 @@ pub(crate) fn in_session<T>(
                 && let Err(unsaved) =
                     Snapshot::read(&options.directory).and_then(|stored| session.save(stored))
             {
-                bench_runner::errln!(
+                bench_evidence::errln!(
                     "warning: all-runs.csv is not up to date until you repeat the command: {unsaved:#}"
                 );
             }

@@ -7,12 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::bail;
 use bench_data::spec::{Node, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::errln;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::usage::UsageError;
 use bench_runner::runner::probe::{self, FirstStart, Observation, Simulated};
 use bench_runner::runner::used_files::UsedFiles;
-use bench_runner::{errln, signals};
+use bench_runner::signals;
 use bench_source::{NodeFiles, NodeFolder};
 
 use super::behaviour::{MeasuredSweep, Repetitions};

@@ -13,7 +13,7 @@ use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
-use bench_runner::options::command_line::{CommandLine, Reader};
+use bench_evidence::options::command_line::{CommandLine, Reader};
 use bench_runner::process::orphans;
 
 use super::pending_runs::PendingRuns;

@@ -11,11 +11,11 @@ use bench_data::spec::SweepSpec;
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, RunSpec};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::start_date::StartDate;
-use bench_runner::parallel::cores;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::parallel::cores;
 
 use super::cost_cache::CostCache;
 use super::kept_node::KeptNode;

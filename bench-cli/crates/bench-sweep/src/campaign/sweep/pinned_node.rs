@@ -10,9 +10,9 @@ use std::time::SystemTime;
 use std::{fs, io};
 
 use bench_data::spec::{RunSpec, SweepSpec};
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::shell;
 use bench_harness::settings::Settings;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::shell;
 use bench_runner::program::is_native;
 use bench_runner::runner::probe::{self, Observation};
 use bench_runner::runner::used_files::UsedFiles;

@@ -10,14 +10,14 @@ use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
 use bench_data::record::{Measured, RunOutcome, RunRecord, Status, with_node_revision};
 use bench_data::spec::Node;
+use bench_evidence::explain::{EXPLANATION_FILE, early_end};
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::output::private::for_sharing;
+use bench_evidence::page::{self, RunPage};
+use bench_evidence::store::node_logs;
+use bench_evidence::store::verdict::{StoredOutcome, StoredVerdict};
 use bench_harness::{history, verdict};
-use bench_runner::explain::{EXPLANATION_FILE, early_end};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::output::private::for_sharing;
-use bench_runner::page::{self, RunPage};
-use bench_runner::store::node_logs;
-use bench_runner::store::verdict::{StoredOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
@@ -259,7 +259,7 @@ impl<O: Observer> Recorder<'_, O> {
             return Ok(());
         }
         let warning = space::warning(
-            bench_runner::listing::size_of(directory).saturating_mul(others as u64),
+            bench_evidence::listing::size_of(directory).saturating_mul(others as u64),
             others,
             self.options,
         );

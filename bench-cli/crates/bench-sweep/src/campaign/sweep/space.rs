@@ -4,9 +4,9 @@ use std::path::Path;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::{RunSpec, SweepSpec};
+use bench_evidence::listing::size_of;
+use bench_evidence::store::space;
 use bench_harness::plural::count;
-use bench_runner::listing::size_of;
-use bench_runner::store::space;
 
 use super::{Keep, Options};
 use crate::engine::Backend;
@@ -101,7 +101,7 @@ mod tests {
     use std::fs;
 
     use bench_data::spec::Node;
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
 

@@ -3,9 +3,9 @@
 
 use bench_data::record::RunRecord;
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_runner::error::RunError;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
+use bench_evidence::error::RunError;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
 use bench_runner::runner::SIMULATOR_REVISION;
 use bench_runner::runner::short_run::{ShortRun, ShortRunInterrupted};
 

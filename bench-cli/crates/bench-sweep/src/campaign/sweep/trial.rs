@@ -4,8 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use bench_data::record::{RunOutcome, Status, max_operations, results};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::budget::RunEnd;
+use bench_evidence::measure::budget::RunEnd;
+use bench_evidence::options::engine::EngineKind;
 use bench_source::{CorrectTrial, StoppedTrial};
 
 use super::Event;

@@ -7,9 +7,9 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::start_date::StartDate;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::start_date::StartDate;
 use bench_runner::runner::figures::ShortRunTotals;
 use bench_runner::runner::probe::{MIN_SIMULATED_TIME, Observation, Simulated};
 use bench_runner::runner::short_run::{EarlyEnd, ShortRun, ShortRunInterrupted};

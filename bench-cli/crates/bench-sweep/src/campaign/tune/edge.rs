@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bench_data::spec::Parameter;
-use bench_runner::options::list::Choice;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::value::ParameterValue;
 
 use super::TuneSpec;
 

@@ -31,10 +31,10 @@ use bench_analysis::plan::{NextSteps, SweepRequest};
 use bench_analysis::runs::Searcher;
 use bench_data::record::Metric;
 use bench_data::spec::{Grid, Limits, Node, SweepSpec};
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::parallel::cores;
 use bench_harness::plural::count;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::usage::UsageError;
-use bench_runner::parallel::cores;
 
 pub use self::edge::Edge;
 use self::progress::{Progress, time_spent};

@@ -2,7 +2,7 @@
 //! so the easiest of them must not answer for the others.
 
 use bench_data::spec::{Parameter, RunSpec};
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 use super::{Budget, SearchEnd, TuneResult, TuneSpec, search};
 use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult, in_session};

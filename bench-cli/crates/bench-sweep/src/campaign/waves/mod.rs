@@ -20,8 +20,9 @@ use bench_analysis::runs::{Length, Searcher};
 use bench_data::record::Metric;
 use bench_data::spec::parameter::Parameter;
 use bench_data::spec::{Limits, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_source::{Source, relative};
+use bench_evidence::listing::relative;
+use bench_evidence::options::engine::EngineKind;
+use bench_source::Source;
 
 pub use self::patches::PatchState;
 use self::simulation::SimulatedSearch;

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_analysis::runs::{NodeVariant, patch_file};
 use bench_data::record::RunRecord;
-use bench_source::{EditedFile, Source, relative};
+use bench_evidence::listing::relative;
+use bench_source::{EditedFile, Source};
 
 use crate::store::folder::read_optional;
 

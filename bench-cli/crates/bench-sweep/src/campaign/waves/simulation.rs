@@ -11,7 +11,7 @@ use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::spec::SweepSpec;
 use bench_data::spec::backend::Backend;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 use bench_runner::runner::probe;
 
 use super::{LastWave, Narrator, SweepStage, attempts_so_far, batches, plan_loop, store};

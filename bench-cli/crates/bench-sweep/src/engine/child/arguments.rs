@@ -2,9 +2,9 @@
 
 use std::ffi::OsString;
 
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::setting_table::SettingDef;
 use bench_harness::settings::Settings;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::setting_table::SettingDef;
 
 /// Returns `test` and the options for `settings`, without those that name the node.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
@@ -33,9 +33,9 @@ mod tests {
     use std::time::Duration;
 
     use bench_data::spec::file::SpecFile;
+    use bench_evidence::options::engine::EngineKind;
+    use bench_evidence::options::value_list::ValueList;
     use bench_harness::settings::{Availability, Faults, Nemesis, WorkloadKind};
-    use bench_runner::options::engine::EngineKind;
-    use bench_runner::options::value_list::ValueList;
 
     use super::*;
 

@@ -13,20 +13,20 @@ use bench_data::record::{
     Distribution, Metrics, RunOutcome, Status, Validity, results, results_edn,
 };
 use bench_data::spec::RunSpec;
+use bench_evidence::explain::failures::unanswered;
+use bench_evidence::judge::{Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
+use bench_evidence::routes;
+use bench_evidence::store::abort::{AbortReason, on_one_line};
+use bench_evidence::store::maelstrom_log::{
+    LaunchFailure, SilentExit, crash_in, exception_in, launch_failure,
+};
+use bench_evidence::store::{METRICS_FILE, maelstrom_log, termination};
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{Settings, WorkloadKind};
 use bench_harness::{checker, edn, history, verdict};
-use bench_runner::explain::failures::unanswered;
-use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
-use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
-use bench_runner::store::abort::{AbortReason, on_one_line};
-use bench_runner::store::maelstrom_log::{
-    LaunchFailure, SilentExit, crash_in, exception_in, launch_failure,
-};
-use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
 use super::without_results;
@@ -180,7 +180,7 @@ impl RunFiles {
     pub(super) fn stored_figures(&self) -> MessageFigures {
         MessageFigures {
             routes: routes::read(&self.store),
-            causes: bench_runner::causes::Causes::read(&self.store),
+            causes: bench_evidence::causes::Causes::read(&self.store),
             timer_p99: self.timer_p99(),
             traffic: self.traffic(),
         }

@@ -1,9 +1,9 @@
 //! Compares the settings in a run's own log with those of its row, since a user's script may replace its arguments.
 
 use bench_data::record::{RunOutcome, Status};
+use bench_evidence::options::setting_table::SettingDef;
+use bench_evidence::store::invocation::StoredCommand;
 use bench_harness::settings::Settings;
-use bench_runner::options::setting_table::SettingDef;
-use bench_runner::store::invocation::StoredCommand;
 
 /// Returns the outcome of a run whose log shows other settings than the `wanted` ones. A log that shows none is no
 /// evidence. The node's path is not compared, since a script may map paths.

@@ -3,17 +3,17 @@
 use std::path::Path;
 use std::time::Duration;
 
+use bench_evidence::causes::Causes;
+use bench_evidence::explain::early_end;
+use bench_evidence::judge::Findings;
+use bench_evidence::measure::Lateness;
+use bench_evidence::routes::{self, RoutesResult};
+use bench_evidence::store::journal::Journal;
+use bench_evidence::store::{net_journal, node_logs};
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{Fault, Settings};
 use bench_harness::verdict;
-use bench_runner::causes::Causes;
-use bench_runner::explain::early_end;
-use bench_runner::judge::Findings;
-use bench_runner::routes::{self, RoutesResult};
-use bench_runner::runner::Lateness;
-use bench_runner::store::journal::Journal;
-use bench_runner::store::{net_journal, node_logs};
 
 #[derive(Default)]
 pub(super) struct MessageFigures {

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use bench_data::record::{RunOutcome, Status};
-use bench_runner::options::engine::ClockKind;
+use bench_evidence::options::engine::ClockKind;
 use bench_runner::process::orphans;
 use tokio::process::Command;
 

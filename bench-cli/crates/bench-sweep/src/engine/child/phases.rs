@@ -5,7 +5,7 @@ use std::io;
 use std::io::Read as _;
 use std::path::Path;
 
-use bench_runner::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
+use bench_evidence::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
 
 use crate::engine::Phase;
 

@@ -7,10 +7,10 @@ use anyhow::bail;
 use bench_data::record::results::Metrics;
 use bench_data::record::{Details, RunOutcome, Status, results};
 use bench_data::spec::RunSpec;
+use bench_evidence::store::recorded;
 use bench_harness::checker::missing_values;
 use bench_harness::history::file::read_edn;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::store::recorded;
 
 use super::exit_outcome::{self, RunFiles};
 use super::messages::{self, MessageFigures};

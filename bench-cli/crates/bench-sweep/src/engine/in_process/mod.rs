@@ -8,9 +8,9 @@ use std::thread;
 
 use bench_data::record::{Details, Distribution, RunOutcome, Status};
 use bench_data::spec::RunSpec;
+use bench_evidence::explain::early_end;
+use bench_evidence::judge::Findings;
 use bench_harness::checker;
-use bench_runner::explain::early_end;
-use bench_runner::judge::Findings;
 use tokio::sync::oneshot;
 
 pub use self::simulation::{InProcessRun, SimulatedRun, Storage, run};

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bench_data::record;
 use bench_data::record::Metrics;
+use bench_evidence::store::journal::Journal;
 use bench_harness::checker::Report;
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
@@ -11,7 +12,6 @@ use bench_harness::results::Plots;
 use bench_harness::run::SetupError;
 use bench_harness::settings::Settings;
 use bench_harness::{results, verdict};
-use bench_runner::store::journal::Journal;
 use node::{Node, Time};
 
 /// A finished and checked simulation.

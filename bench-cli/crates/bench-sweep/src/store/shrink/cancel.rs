@@ -2,7 +2,7 @@
 
 use bench_analysis::grid_plan::GridPlan;
 use bench_data::spec::SweepSpec;
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 use super::{has_shards, is_measured, timeouts};
 use crate::store::{Session, Snapshot, attempts_table, spec_file};

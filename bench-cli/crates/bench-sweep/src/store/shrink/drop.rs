@@ -23,9 +23,9 @@ use bench_data::spec::command::parameter_flag;
 use bench_data::spec::defaults::StoredDefaults;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{FitRange, Parameter, SweepSpec};
-use bench_runner::options::list::Choice;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::list::Choice;
+use bench_evidence::options::usage::UsageError;
+use bench_evidence::options::value_list::ValueList;
 
 use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeouts};
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};

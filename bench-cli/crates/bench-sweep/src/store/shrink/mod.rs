@@ -5,7 +5,7 @@ mod drop;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::{Parameter, SweepSpec};
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 pub use self::cancel::{
     is_selection, left_out_timeouts, may_cancel, note_addition, note_list, store_smaller_plan,

@@ -1,7 +1,7 @@
 //! Rows that have figures, although the clients of their run were stopped early.
 
 use bench_data::record::{RunRecord, Status};
-use bench_runner::runner::budget::{MessageCount, RunEnd};
+use bench_evidence::measure::budget::{MessageCount, RunEnd};
 
 use crate::store::Snapshot;
 

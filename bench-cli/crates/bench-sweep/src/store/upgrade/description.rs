@@ -3,9 +3,9 @@
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::Description;
 use bench_data::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::start_date::StartDate;
-use bench_runner::options::value_list::ValueList;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::start_date::StartDate;
+use bench_evidence::options::value_list::ValueList;
 use jiff::Timestamp;
 
 /// Parses the `text` of a file that has no number.

@@ -71,7 +71,7 @@ mod tests {
     use bench_data::examples::of_program;
     use bench_data::record::Status;
     use bench_data::spec::{Limits, Node, SweepSpec};
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_data::record::csv_file::{self, CSV_FILE};
 use bench_data::spec::{RunSpec, SweepSpec};
-use bench_runner::text;
+use bench_evidence::text;
 
 use crate::store::Snapshot;
 use crate::store::resume::ensure_records_match;

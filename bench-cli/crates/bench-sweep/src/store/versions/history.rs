@@ -419,7 +419,7 @@ mod tests {
     use std::fs;
     use std::time::Duration;
 
-    use bench_runner::options::engine::EngineKind;
+    use bench_evidence::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

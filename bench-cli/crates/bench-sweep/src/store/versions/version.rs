@@ -53,7 +53,7 @@ impl Version {
 
     /// Returns whether `folder` has a `version.toml` that bench-cli wrote, even if it was cut off or merged since.
     pub fn is_stored_in(folder: &Path) -> bool {
-        let Ok(text) = bench_runner::text::read(&folder.join(VERSION_FILE)) else {
+        let Ok(text) = bench_evidence::text::read(&folder.join(VERSION_FILE)) else {
             return false;
         };
 

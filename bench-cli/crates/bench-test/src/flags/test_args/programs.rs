@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
-use bench_runner::challenge::Challenge;
-use bench_runner::error::RunError;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::options::usage::UsageError;
+use bench_evidence::challenge::Challenge;
+use bench_evidence::error::RunError;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::options::usage::UsageError;
 use bench_runner::runner::probe;
 use bench_source::{Repository, Trust, WantedNode};
 

@@ -1,10 +1,10 @@
 use std::time::Duration;
 
+use bench_evidence::options::command_line::Reader;
 use bench_harness::settings::{
     Availability, Concurrency, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis,
     Topology,
 };
-use bench_runner::options::command_line::Reader;
 
 use super::*;
 

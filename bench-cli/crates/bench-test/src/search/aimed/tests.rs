@@ -76,7 +76,7 @@ fn some_cuts_outlast_retries_and_some_reactions_linger() {
     let text = plans(WorkloadKind::Broadcast, &[Fault::Partition]).concat();
     let is_long = |line: &str| {
         let length = line.rsplit(' ').next().and_then(|word| {
-            use bench_runner::options::durations::{DefaultUnit, parse_duration};
+            use bench_evidence::options::durations::{DefaultUnit, parse_duration};
             parse_duration(word, DefaultUnit::Milliseconds).ok()
         });
         line.contains("isolate only")

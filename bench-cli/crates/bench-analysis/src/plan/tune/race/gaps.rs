@@ -1,6 +1,6 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
-use bench_runner::options::list::Choice;
+use bench_evidence::options::list::Choice;
 
 use super::{MIN_DIFFERENCE, Race};
 use crate::plan::tune::space::Configuration;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bench_data::examples::example;
 use bench_data::spec::SweepSpec;
-use bench_runner::challenge::RunLimits;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::challenge::RunLimits;
+use bench_evidence::options::engine::EngineKind;
 use node::StrategyKind;
 
 use super::*;

@@ -1,8 +1,8 @@
 //! What the scheduler learns from a run: its CPU and memory cost, and whether concurrent runs have disturbed it.
 
 use bench_data::record::{RunOutcome, Status};
+use bench_evidence::options::engine::EngineKind;
 use bench_harness::settings::Settings;
-use bench_runner::options::engine::EngineKind;
 
 use super::operations::Operations;
 use super::pacing::{Disturbance, Start};

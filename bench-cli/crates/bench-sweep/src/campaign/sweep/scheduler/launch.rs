@@ -4,11 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_evidence::measure::budget;
+use bench_evidence::options::engine::ClockKind;
+use bench_evidence::options::node::NodeCommand;
+use bench_evidence::store::PLAN_FILE;
 use bench_harness::schedule::Plan;
 use bench_harness::settings::node_names;
-use bench_runner::options::engine::ClockKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::runner::{PLAN_FILE, budget, hold};
+use bench_runner::runner::hold;
 
 use super::{Job, Schedule};
 use crate::engine::{Backend, Execute, RunRequest};

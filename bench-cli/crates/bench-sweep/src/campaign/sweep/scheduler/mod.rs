@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use bench_data::record::attempts::RetryReason;
 use bench_data::spec::RunSpec;
-use bench_runner::options::node::NodeCommand;
+use bench_evidence::options::node::NodeCommand;
 use bench_runner::runner::hold;
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinSet};

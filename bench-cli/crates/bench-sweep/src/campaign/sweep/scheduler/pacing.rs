@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use bench_data::record::attempts::RetryReason;
 use bench_data::spec::RunSpec;
+use bench_evidence::parallel::cores;
 use bench_harness::settings::Settings;
-use bench_runner::parallel::cores;
 
 use super::group_size::{Limit, NextGroup};
 use super::jobs::Jobs;

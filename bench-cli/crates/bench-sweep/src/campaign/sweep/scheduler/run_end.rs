@@ -4,8 +4,8 @@ use anyhow::bail;
 use bench_data::record::attempts::RetryReason;
 use bench_data::record::lateness::is_late;
 use bench_data::record::{RunOutcome, Status};
-use bench_runner::runner::budget;
-use bench_runner::store::space;
+use bench_evidence::measure::budget;
+use bench_evidence::store::space;
 use tokio::task::{Id, JoinError};
 
 use super::pacing::Disturbance;

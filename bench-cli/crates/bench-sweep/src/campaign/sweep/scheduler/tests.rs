@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use bench_data::record::{RunOutcome, Status};
 use bench_data::spec::SweepSpec;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::parallel::cores;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::parallel::cores;
 use node::StrategyKind;
 use tokio::sync::watch;
 

@@ -7,7 +7,7 @@ use anyhow::{Context as _, anyhow, ensure};
 
 use bench_data::record::{Metrics, RunRecord};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use crate::campaign::sweep::{Keep, Options, run_chosen};
 use crate::store::Snapshot;

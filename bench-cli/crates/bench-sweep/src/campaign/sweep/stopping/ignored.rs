@@ -13,9 +13,9 @@ use std::time::Duration;
 use bench_analysis::runs::IgnoredFinding;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Parameter, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::shell;
-use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::shell;
+use bench_evidence::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::runner::probe;
 
 use super::control_runs::{self, Effect};

@@ -10,7 +10,7 @@ use bench_analysis::SweepRuns;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::median::Spread;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 /// Maelstrom confirms nothing if its msgs/op differ from the simulated ones by more than this factor.
 const MAX_RATIO: f64 = 2.0;

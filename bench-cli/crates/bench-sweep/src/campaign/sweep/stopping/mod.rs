@@ -15,8 +15,8 @@ use bench_analysis::SweepRuns;
 use bench_analysis::runs::IgnoredFinding;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Node, SweepSpec};
+use bench_evidence::judge::{Cause, Class};
 use bench_harness::plural::count;
-use bench_runner::judge::{Cause, Class};
 
 pub use self::ignored::IgnoredParameter;
 use self::ignored::Suspect;

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::shell;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::shell;
 
 use super::control_runs;
 use super::ignored::{can_simulate, mean, tolerance, varying};

@@ -2,7 +2,7 @@ use bench_data::examples::example;
 use bench_data::record::Status;
 use bench_data::spec::Parameter;
 use bench_data::spec::file::SpecFile;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 
 use super::ignored::{Evidence, are_extreme_timeouts_similar, is_flat};
 use super::*;

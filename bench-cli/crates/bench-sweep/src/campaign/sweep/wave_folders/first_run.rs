@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use bench_data::record::{RunOutcome, Status};
 use bench_data::spec::backend::Backend;
+use bench_evidence::store::maelstrom_log::SilentExit;
 use bench_runner::runner::probe;
-use bench_runner::store::maelstrom_log::SilentExit;
 use jiff::Timestamp;
 
 use crate::campaign::sweep::Options;

@@ -5,7 +5,7 @@ use bench_analysis::plan::Wave;
 use bench_analysis::runs::PartitionKind;
 use bench_data::spec::backend::Backend;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_runner::options::engine::ClockKind;
+use bench_evidence::options::engine::ClockKind;
 use bench_runner::runner::probe;
 
 use crate::campaign::sweep::open_folder::OpenFolder;

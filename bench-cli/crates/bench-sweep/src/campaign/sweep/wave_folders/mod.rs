@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bench_data::spec::RunSpec;
-use bench_runner::options::engine::EngineKind;
+use bench_evidence::options::engine::EngineKind;
 use tokio::runtime::Runtime;
 
 use self::first_run::FirstRun;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
-use bench_runner::options::engine::ClockKind;
+use bench_evidence::options::engine::ClockKind;
 
 use super::first_run::FirstRun;
 use super::recorders::{FolderRecorder, Owner, Recorders, Shared};

@@ -8,7 +8,7 @@ use bench_analysis::plan::leave_room;
 use bench_data::record::RunRecord;
 use bench_data::record::attempts::RetryReason;
 use bench_data::spec::Limits;
-use bench_runner::options::node::NodeCommand;
+use bench_evidence::options::node::NodeCommand;
 
 use super::Role;
 use super::first_run::FirstRun;

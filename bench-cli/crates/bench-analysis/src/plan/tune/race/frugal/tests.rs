@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::ParameterValue;
+use bench_evidence::options::engine::EngineKind;
+use bench_evidence::options::value::ParameterValue;
 use node::StrategyKind;
 
 use super::*;
@@ -101,7 +101,7 @@ fn assert_few_runs_and_little_regret(seeds: u64) {
         let best = go_node(
             (1000.0
                 / (1.0
-                    + room_for_maelstrom(bench_runner::options::engine::EngineKind::Simulated)
+                    + room_for_maelstrom(bench_evidence::options::engine::EngineKind::Simulated)
                         .max(1.645 * noise))
                 + 15.0)
                 / 1.457,
