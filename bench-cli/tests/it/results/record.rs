@@ -119,6 +119,20 @@ fn slow_the_runs_of_another_branch_change_nothing_beside_two_committed_files() {
     assert_eq!(answer(place, "mixed"), answer(place, "alone"));
 }
 
+/// Checks that the answer in `out` is the `released` one, apart from the engine of the source and of the forecast, which
+/// is newer.
+fn assert_answer_is(place: &Place, released: &Value) {
+    let mut now = answer(place, "out");
+    for key in ["current", "forecast"] {
+        if let Some(figures) = now.get_mut(key).and_then(Value::as_object_mut) {
+            figures.remove("engine");
+        }
+    }
+    for (key, value) in released.as_object().unwrap() {
+        assert_eq!(now[key], *value, "{key}");
+    }
+}
+
 fn unpack(archive: &str) -> Place {
     let place = Place::new();
     let mut tar = Command::new("tar");
@@ -139,7 +153,7 @@ fn slow_a_sweep_of_ecd01ef6_opens_and_resumes_as_it_is() {
         status(place, "plot out/all-runs.csv --fail-if unmet-anywhere"),
         0
     );
-    assert_eq!(answer(place, "out"), released);
+    assert_answer_is(place, &released);
     assert!(
         !fs::read_to_string(place.path("out/.gitignore"))
             .unwrap()
@@ -156,7 +170,7 @@ fn slow_a_sweep_of_e53309a9_with_control_runs_opens_and_resumes_as_it_is() {
     assert!(record[2].contains("control,"));
 
     assert_eq!(status(place, "plot out"), 0);
-    assert_eq!(answer(place, "out"), released);
+    assert_answer_is(place, &released);
     assert_resumes_unchanged(place, &record);
 }
 
@@ -168,7 +182,7 @@ fn slow_a_sweep_of_660d3480_with_controls_of_new_seeds_keeps_its_safe_patch() {
     assert!(record[2].matches("control,").count() >= 2);
 
     assert_eq!(status(place, "plot out"), 0);
-    assert_eq!(answer(place, "out"), released);
+    assert_answer_is(place, &released);
     assert_resumes_unchanged(place, &record);
 }
 
@@ -245,9 +259,7 @@ fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
     let place = &unpack("answer-7c18b02d.tar.gz");
     let released = answer(place, "out");
     assert_eq!(status(place, "plot out --fail-if unmet"), 0);
-    for (key, value) in released.as_object().unwrap() {
-        assert_eq!(answer(place, "out")[key], *value, "{key}");
-    }
+    assert_answer_is(place, &released);
     if !has(Tool::Go) {
         return;
     }

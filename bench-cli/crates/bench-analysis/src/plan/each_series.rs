@@ -97,6 +97,13 @@ impl<'a> Planner<'a> {
             contenders.push(self.contender(run, limits)?);
         }
 
+        if contenders
+            .iter()
+            .all(|contender| self.has_ended(&contender.search, self.sweep))
+        {
+            return Ok(());
+        }
+
         // Maelstrom needs no short runs if it confirms what simulated time has found.
         if let Some(proposed) = contenders
             .iter()

@@ -32,7 +32,8 @@ impl UnfinishedStep {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`UnfinishedStep::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<UnfinishedStep> {
         let missing_data = &sweep.missing_data();
-        let request = if missing_data.deleted_files.is_empty() {
+        let has_ended = sweep.notes().has_ended_earlier && limits == sweep.own_limits();
+        let request = if missing_data.deleted_files.is_empty() && !has_ended {
             SweepRequest::stored(sweep, limits)
         } else {
             None

@@ -345,7 +345,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns whether a finished command has made this search, and nothing has contradicted its answer since.
-    fn has_ended(&self, search: &Search<'_>, runs: &SweepRuns) -> bool {
+    pub(super) fn has_ended(&self, search: &Search<'_>, runs: &SweepRuns) -> bool {
         let bounds = &search.limits.bounds;
         if !runs
             .notes()

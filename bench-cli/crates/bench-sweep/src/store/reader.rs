@@ -185,6 +185,7 @@ impl Reader<'_> {
         if self.file.format().is_none() {
             upgrade::failures::convert(&mut self.runs, self.file.index().is_some());
         }
+        upgrade::searches::convert(&mut self.runs);
         self.runs
     }
 

@@ -8,6 +8,7 @@
 //! | `description` | `sweep.toml` |
 //! | `cut_short`, `steady_state` | rows |
 //! | `failures` | what the stored runs say about a failure |
+//! | `searches` | searches that an earlier release has ended, in any format |
 //! | `extension` | the plan in `extension.toml` |
 //! | `node` | `origin.toml` and `source.toml` |
 //! | `versions` | versions without `version.toml` |
@@ -22,6 +23,7 @@ pub(crate) mod extension;
 pub(super) mod failures;
 pub(super) mod ignore;
 pub(super) mod node;
+pub(super) mod searches;
 pub(crate) mod shards;
 mod steady_state;
 pub(super) mod versions;
