@@ -329,3 +329,28 @@ fn slow_a_fatal_bug_ends_the_sweep_with_its_line() {
         assert_eq!(place.records().len(), 1);
     }
 }
+
+/// Searches the bundled node in simulated time, and returns the recommended timeout.
+fn recommended_ms(flags: &str) -> u64 {
+    let place = Place::new();
+    let sweep = format!("sweep --engine simulated --answer-only --no-plots --out out {flags}");
+    let arguments: Vec<&str> = sweep.split(' ').collect();
+    assert!(place.bench(&arguments).output().unwrap().status.success());
+    let answers = fs::read(place.path("out/answer.json")).unwrap();
+    let answers: serde_json::Value = serde_json::from_slice(&answers).unwrap();
+    answers[0]["batch_timeout_ms"].as_u64().unwrap()
+}
+
+/// One run at 1050 ms has a max of 1899 ms, and the four at 1350 ms happen to have no late value.
+#[test]
+fn slow_a_near_miss_speaks_against_a_longer_timeout() {
+    let flags = "--strategy hub --latency-dist uniform --challenge 3e --seed 4";
+    assert!(recommended_ms(flags) < 1050);
+}
+
+/// The search confirms 12 ms, and finds 29 ms much cheaper, but too close to the limit on the median.
+#[test]
+fn slow_the_search_looks_between_a_safe_timeout_and_one_that_is_too_close() {
+    let flags = "--strategy gossip --topology tree4 --challenge 3d --seed 3";
+    assert!((13..29).contains(&recommended_ms(flags)));
+}

@@ -42,7 +42,7 @@ const KINDS: [Kind; 6] = [
     },
     Kind {
         node: "passes",
-        flags: &[SEARCH, "--latency 2200"],
+        flags: &[SEARCH, "--latency 3000"],
         result: "missed",
         statuses: [0, 3],
     },

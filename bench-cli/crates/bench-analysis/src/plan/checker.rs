@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 use super::line::constant_latency_ms;
@@ -110,8 +110,9 @@ impl<'a> Checker<'a> {
 
     /// Returns whether a whole run at a nearby timeout shows that `run` can be too slow. The code's own needs no such margin.
     ///
-    /// Any miss at a somewhat shorter timeout shows that. One at a slightly longer timeout does if it remains a miss
-    /// when it is scaled down in proportion: a max of 2300 ms at 470 ms speaks against 440 ms, for a limit of 2000 ms.
+    /// Any miss at a somewhat shorter timeout shows that, and so does a max that would miss if its value had waited
+    /// for one batch of the longer timeout. A miss at a slightly longer timeout does if it remains one when it is
+    /// scaled down in proportion: a max of 2300 ms at 470 ms speaks against 440 ms, for a limit of 2000 ms.
     fn is_contradicted(&self, run: &RunSpec) -> bool {
         let Some(ms) = run.batch_timeout_ms() else {
             return false;
@@ -130,11 +131,13 @@ impl<'a> Checker<'a> {
         let nearby_ms = shortest_ms..=ms + ms / 10;
         self.known.iter().any(|other| {
             let other_ms = other.batch_timeout_ms().unwrap_or(0);
-            // A far miss at a longer timeout is a delay, which asks for clean runs instead.
-            let loads = if other_ms > ms {
-                other_ms as f64 / ms as f64..CLEAR_MISS
-            } else {
-                1.0..f64::INFINITY
+            let speaks_against = |&(metric, load): &(Metric, f64)| match self.limits.bound(metric) {
+                // A far miss at a longer timeout is a delay, which asks for clean runs instead.
+                _ if other_ms > ms => (other_ms as f64 / ms as f64..CLEAR_MISS).contains(&load),
+                Some(limit_ms) if metric == Metric::Max => {
+                    load + (ms - other_ms) as f64 / limit_ms >= 1.0
+                }
+                _ => load >= 1.0,
             };
             other_ms != ms
                 && nearby_ms.contains(&other_ms)
@@ -142,7 +145,7 @@ impl<'a> Checker<'a> {
                 && other.is_ok()
                 && !other.is_late()
                 && (self.limits.loads(&[other]).iter())
-                    .any(|(metric, load)| metric.is_latency() && loads.contains(load))
+                    .any(|load| load.0.is_latency() && speaks_against(load))
         })
     }
 

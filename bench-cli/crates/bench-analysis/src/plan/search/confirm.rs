@@ -126,9 +126,9 @@ impl<'a> Search<'a> {
             reasons.retain(|sample| sample.length.is_none());
         }
         let next = match next {
-            None if may_go_on && (best.is_some() || !is_rarely_late) => {
-                self.cheaper_than(best, &line, reasons)
-            }
+            None if may_go_on && (best.is_some() || !is_rarely_late) => self
+                .cheaper_than(best, &line, reasons)
+                .or_else(|| self.halfway_above(best?, &line, &known)),
             next => next,
         };
         match next {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | recommends a timeout below [`ABOVE_LATENCY`] times the network's latency, or none | a short run at that timeout |
 //! | recommends a timeout, or none | a check of each timeout whose runs met the limits with clearly fewer messages |
+//! | recommends a timeout far below one that was only too close to a limit | a check halfway between them |
 //! | calls the node too slow | a whole run at the shortest timeout that could pass |
 
 use bench_evidence::options::engine::EngineKind;
@@ -109,6 +110,23 @@ impl<'a> Search<'a> {
             .iter()
             .min_by(|a, b| a.messages.total_cmp(&b.messages));
         cheapest.map(|point| point.ms as u64)
+    }
+
+    /// Returns the timeout halfway between the `best` one and the next that was checked, if that one was only too close
+    /// to a limit, and needs so few messages that half its gain is still clear.
+    pub(super) fn halfway_above(
+        &self,
+        best: u64,
+        line: &Line,
+        known: &[Sample<'a>],
+    ) -> Option<u64> {
+        let checked = self.checks().into_iter().map(|check| check.timeout_ms());
+        let close_ms = checked.filter(|ms| *ms > best).min()?;
+        let measured = Line::new(known, &self.limits);
+        let gain = 1.0 - measured.messages_at(close_ms) / measured.messages_at(best);
+        let ms = rounded(best.midpoint(close_ms) as f64);
+        let is_promising = gain >= 2.0 * CLEAR_GAIN && self.may_pass(close_ms, line, known);
+        (is_promising && self.is_safe(ms) && !self.has_checked(ms)).then_some(ms)
     }
 
     /// Halts to make a whole run at the shortest timeout that could pass, unless the runs so far already show that the
