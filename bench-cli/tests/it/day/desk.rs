@@ -793,6 +793,9 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
 
 /// Returns whether the sweep in `folder` was stopped early, or is of a release that made no run with a long partition.
 fn lacks_runs(folder: &Path) -> bool {
+    if !bench_sweep::store::folder::has_rows(folder) {
+        return true;
+    }
     let (runs, _) = StoredSweep::read(folder).unwrap().runs();
     let is_unfinished =
         !runs.has_finished_search() || runs.missing_data().unfinished_grid.is_some();

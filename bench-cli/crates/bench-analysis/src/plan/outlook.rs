@@ -32,8 +32,7 @@ impl UnfinishedStep {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`UnfinishedStep::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<UnfinishedStep> {
         let missing_data = &sweep.missing_data();
-        let has_ended = sweep.notes().has_ended_earlier && limits == sweep.own_limits();
-        let request = if missing_data.deleted_files.is_empty() && !has_ended {
+        let request = if missing_data.deleted_files.is_empty() {
             SweepRequest::stored(sweep, limits)
         } else {
             None
@@ -42,10 +41,16 @@ impl UnfinishedStep {
             .notes()
             .planning
             .is_some_and(|planning| planning.answer_only);
-        let mut missing = match (
-            missing_data.unfinished_search,
-            request.and_then(|request| request.next_steps(sweep)),
-        ) {
+        let has_ended = sweep.notes().has_earlier_search
+            && sweep.has_finished_search()
+            && limits.iter().all(|limits| {
+                let mut own = sweep.own_limits().iter();
+                own.any(|own| own.bounds == limits.bounds)
+            });
+        let plan = request
+            .and_then(|request| request.next_steps(sweep))
+            .filter(|plan| !(has_ended && plan.missing.contains(&UnfinishedStep::Search)));
+        let mut missing = match (missing_data.unfinished_search, plan) {
             (Some(Searcher::Tune), _) => vec![UnfinishedStep::Search],
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
             (_, Some(plan)) if plan.is_blocked => vec![UnfinishedStep::Search],

@@ -222,7 +222,7 @@ impl SweepRuns {
     /// Notes that an earlier release has ended the search. What it has confirmed stands, and only a search without a
     /// result goes on if the sweep is repeated.
     pub fn keep_search_ended(&mut self) {
-        self.notes.has_ended_earlier = true;
+        self.notes.has_earlier_search = true;
         let confirmed = self.confirmations.iter().map(|old| old.limits.clone());
         self.notes.searched.extend(confirmed);
         self.forecasts.iter_mut().for_each(Self::keep_search_ended);

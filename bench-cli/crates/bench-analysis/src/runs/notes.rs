@@ -36,7 +36,7 @@ pub struct Notes {
     /// The sets of limits for which the search after the grid has ended, or was not needed.
     pub searched: Vec<Limits>,
     /// Whether an earlier release has ended the search, by rules under which it needed fewer runs.
-    pub has_ended_earlier: bool,
+    pub has_earlier_search: bool,
     /// Present if the sweep varies constants of a source, and so ends in a patch.
     pub patch_base: Option<PatchBase>,
     /// The timeouts for a batcher. Present if `--source` has found no batch timeout, so that the grid is the node as it is

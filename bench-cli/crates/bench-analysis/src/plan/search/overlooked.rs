@@ -24,6 +24,9 @@ const ABOVE_LATENCY: f64 = 1.25;
 /// A timeout so short that a shorter one would hardly lower the latency.
 const SHORTEST_MS: u64 = 5;
 
+/// The share of a limit on latency from which a run may be too close to it.
+const CLOSE_LOAD: f64 = 0.9;
+
 impl<'a> Search<'a> {
     /// Adds the runs that this module has asked for to those that are `known`.
     pub(super) fn add_overlooked_runs(&self, known: &mut Vec<Sample<'a>>) {
@@ -125,7 +128,12 @@ impl<'a> Search<'a> {
         let measured = Line::new(known, &self.limits);
         let gain = 1.0 - measured.messages_at(close_ms) / measured.messages_at(best);
         let ms = rounded(best.midpoint(close_ms) as f64);
-        let is_promising = gain >= 2.0 * CLEAR_GAIN && self.may_pass(close_ms, line, known);
+        let is_close = known.iter().any(|sample| {
+            sample.record.batch_timeout_ms() == Some(close_ms)
+                && self.misses_latency(sample, CLOSE_LOAD)
+        });
+        let is_promising =
+            gain >= 2.0 * CLEAR_GAIN && is_close && self.may_pass(close_ms, line, known);
         (is_promising && self.is_safe(ms) && !self.has_checked(ms)).then_some(ms)
     }
 
