@@ -140,7 +140,7 @@ fn if_maelstrom_agrees_it_makes_five_runs() {
 
 #[test]
 fn slow_if_maelstrom_is_slower_the_search_goes_on_without_short_runs() {
-    let place = place_with_node("133");
+    let place = place_with_node("138");
     let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
     let stored = Stored::read(&place);
     let answer_ms = stored.answer_ms.expect(&said);
